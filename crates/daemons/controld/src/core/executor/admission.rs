@@ -7,8 +7,11 @@ use crate::core::timer::ADMISSION_TIMEOUT;
 use messages::core::Service;
 use messages::execd::{Agent, OpResult};
 use messages::fencer::{Command, Reply, Request};
-use model::{Flaw, Instant, flaw};
+use model::{ExecStatus, Flaw, Instant, OcfCode, flaw};
 use xml::Element;
+
+/// The requests in a row that may fail before the node gives way to others. A stall of Corosync outlasts fewer.
+const FAILURES_MAX: u32 = 3;
 
 /// An action of the DC that has not begun.
 #[derive(Clone, Debug)]
@@ -42,6 +45,8 @@ pub(in crate::core) struct Admission {
     /// The ring in which this node is admitted.
     granted_in: Option<u64>,
     was_granted: bool,
+    /// This node's requests that have failed since it was last admitted.
+    failures: u32,
 }
 
 impl Admission {
@@ -116,14 +121,14 @@ impl Operations<'_> {
     pub fn admission_answered(&mut self, reply: &Reply) -> bool {
         let is_answered = |asked: &Asked| asked.call == reply.call_id;
         if !reply.result.is_ok() {
-            return self.refuse_held("The fencer cannot announce the state of SBD", is_answered);
+            return self.fail_requests(is_answered);
         }
         let admission = &mut self.executor.admission;
         let Some(asked) = admission.open.extract_if(.., |asked| is_answered(asked)).next() else {
             return false;
         };
         if asked.host == Host::Local {
-            (admission.granted_in, admission.was_granted) = (Some(asked.ring), true);
+            (admission.granted_in, admission.was_granted, admission.failures) = (Some(asked.ring), true, 0);
         }
         for Held { op, agent, action } in asked.held {
             self.run_admitted(op, agent, &action);
@@ -141,7 +146,27 @@ impl Operations<'_> {
         let is_idle = !self.view.state.allows_operations();
         self.refuse_held("The membership has changed", |asked| asked.ring != ring || !is_quorate)
             | self.refuse_held("Controller cannot attempt actions at this time", |_| is_idle)
-            | self.refuse_held("The fencer has not announced the state of SBD", |asked| asked.deadline <= now)
+            | self.fail_requests(|asked| asked.deadline <= now)
+    }
+
+    /// Ends the selected requests, and returns whether there was any. A node whose fencer cannot run would block its resources for ever.
+    /// So in the end its probes run, which bring nothing here, and its starts and promotions fail, which moves them elsewhere.
+    fn fail_requests(&mut self, selects: impl Fn(&Asked) -> bool) -> bool {
+        const REASON: &str = "The fencer has not announced the state of SBD";
+        let Admission { open, failures, .. } = &mut self.executor.admission;
+        let is_own = |asked: &Asked| asked.host == Host::Local && selects(asked);
+        *failures = failures.saturating_add(open.iter().any(is_own).into());
+        let hopeless = open.extract_if(.., |asked| *failures >= FAILURES_MAX && is_own(asked)).next();
+        let was_hopeless = hopeless.is_some();
+        for Held { mut op, agent, action } in hopeless.into_iter().flat_map(|asked| asked.held) {
+            if op.action == "monitor" {
+                self.run_admitted(op, agent, &action);
+            } else {
+                self.synthesize(&mut op, ExecStatus::Done, OcfCode::UNKNOWN_ERROR, REASON);
+                self.report(&agent, op);
+            }
+        }
+        self.refuse_held(REASON, selects) || was_hopeless
     }
 
     /// Ends the selected requests, and returns whether there was any.
