@@ -166,10 +166,13 @@ impl Controld {
         self.release_join(reply.call);
         if self.cx.cib.releases_shutdown(reply) {
             // A node without a status entry has a join ahead, which writes its history.
-            self.cx.io.raise(match reply.rc {
+            let signal = match reply.rc {
                 LegacyRc::OK | LegacyRc::ENXIO => Signal::Shutdown,
+                // Corosync may only have stalled. `shutdown-escalation` ends the repetitions.
+                LegacyRc::ETIME if self.cx.operations().restore_again(reply.call) => Signal::Shutdown,
                 _ => Signal::Error("Cannot shut down cleanly: active resources could not be recorded".into()),
-            });
+            };
+            self.cx.io.raise(signal);
         }
     }
 

@@ -34,6 +34,8 @@ pub(in crate::core) struct PossiblyActive {
     records: BTreeMap<String, Record>,
     /// Some history was erased, and has not been written back for a shutdown.
     is_erased: bool,
+    /// The last call that has written it back.
+    restored_by: Option<i32>,
     expired_at: Option<Instant>,
 }
 

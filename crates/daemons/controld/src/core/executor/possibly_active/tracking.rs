@@ -73,7 +73,7 @@ impl Operations<'_> {
             let text = format!("{id} may still be active here: it has not been probed since its clean-up");
             self.io.log(Level::Warning, text);
             let call = self.record(&agent, &last, None);
-            self.cib.delay_shutdown_for(call);
+            self.delay_shutdown_for(call);
             // The next join overwrites the CIB's history with the cache.
             self.remember(&agent, &last);
         }
@@ -93,6 +93,18 @@ impl Operations<'_> {
             Element::new("status").with_child(history::with_entries(&id.to_string(), name, Vec::new()));
         let call =
             self.cib().modify("status", status, Purpose::History { operation: "the refresh".to_owned() });
+        self.delay_shutdown_for(call);
+    }
+
+    fn delay_shutdown_for(&mut self, call: i32) {
+        self.executor.possibly_active.restored_by = Some(call);
         self.cib.delay_shutdown_for(call);
+    }
+
+    /// Has the next shutdown request write the history back again, if this call was the last to do so. Returns whether it was.
+    pub fn restore_again(&mut self, call: i32) -> bool {
+        let is_own = self.executor.possibly_active.restored_by == Some(call);
+        self.executor.possibly_active.is_erased |= is_own;
+        is_own
     }
 }
