@@ -71,6 +71,18 @@ fn survives_abort(action: &Action) -> bool {
     action.identity.kind == ActionKind::Pseudo || is_connection_action(action, "migrate_from")
 }
 
+/// Whether a synapse is the stop on the source of a live migration, which goes on after an abort too. In a later transition, that stop
+/// would restart all that is ordered after the resource, and for ever if their own stops abort it.
+fn completes_migration(synapse: &Synapse) -> bool {
+    let follows_arrival = |action: &Action| {
+        let resource = action.identity.operation_key.strip_suffix("_stop_0");
+        let mut arrivals =
+            synapse.inputs.iter().filter_map(|it| it.operation_key.strip_suffix("_migrate_from_0"));
+        arrivals.any(|arrived| Some(arrived) == resource)
+    };
+    synapse.actions.iter().all(follows_arrival)
+}
+
 /// Whether an action is this operation of a remote connection.
 pub(super) fn is_connection_action(action: &Action, operation: &str) -> bool {
     let is_connection = |resource: &GraphResource| {
@@ -85,7 +97,7 @@ impl Step {
             state: StepState::Waiting,
             inputs_left: synapse.inputs.iter().map(|input| input.id).collect(),
             actions: vec![Progress::Waiting; synapse.actions.len()],
-            obeys_aborts: !synapse.actions.iter().all(survives_abort),
+            obeys_aborts: !synapse.actions.iter().all(survives_abort) && !completes_migration(synapse),
             unlimited: synapse
                 .actions
                 .iter()

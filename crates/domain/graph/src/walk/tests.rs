@@ -240,6 +240,18 @@ fn an_abort_does_not_interrupt_the_migration_of_a_connection() {
 }
 
 #[test]
+fn an_abort_does_not_cancel_the_stop_on_the_source_of_a_migration() {
+    for (stopped, next) in [("vm", Run(2)), ("other", Finished(Ending::Stopped))] {
+        let lines = format!("1 vm_migrate_from_0 n2\n2 {stopped}_stop_0 n1 after 1");
+        let mut walk = Walk::new(graph("", &lines), Limits::default());
+        assert_eq!(drain(&mut walk, 0), [Run(1)]);
+        walk.abort(1_000_000, Next::Restart, "Transient attribute change");
+        walk.confirm(1, Outcome::Done);
+        assert_eq!(drain(&mut walk, 0), [next]);
+    }
+}
+
+#[test]
 fn no_more_at_once_than_the_batch_limit() {
     let lines = "1 a_start_0 n1\n2 b_start_0 n1\n3 c_start_0 n2\n4 d_start_0 n2";
     let mut walk = Walk::new(graph("batch-limit='2'", lines), Limits::default());
