@@ -12,6 +12,8 @@ use std::time::Duration;
 pub const EXPIRES: &str = "expires";
 /// The attribute of a `<ticket_state>` that holds a [`Grant`].
 pub const GRANT: &str = "systole-grant";
+/// The attribute of a `<ticket_state>` that is `true` between a call that has only set the date, and the grant or revocation after it.
+pub const DATE_ONLY: &str = "systole-date-only";
 /// booth rounds its date, so that can be this much too late.
 pub const ROUNDING_S: i64 = 1;
 

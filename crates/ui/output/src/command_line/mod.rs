@@ -248,7 +248,8 @@ pub fn run<T: Tool>(
         Err(Failure::usage(format_args!("non-option ARGV-elements: {stray}\n\n{help}")))
     } else {
         // Callers that parse a report may merge both streams.
-        if !stray.is_empty() && output.is_text() {
+        // Agents such as SAPHanaSR pass unset variables as empty arguments.
+        if !stray.trim().is_empty() && output.is_text() {
             output.warn(format_args!("{}: ignoring non-option arguments: {stray}", T::NAME));
         }
         match options.common().version {

@@ -122,6 +122,7 @@ fn wrong_calls_are_refused_in_pacemakers_words() {
     assert_eq!((code, err.ends_with("/nonexistent/x: No such file or directory\n")), (1, true), "{err}");
     let (code, _, err) = tell(&["stray", "words"]);
     assert_eq!((code, err.as_str()), (0, "crm_tell: ignoring non-option arguments: stray words\n"));
+    assert_eq!(tell(&["", ""]).2, "");
     let (code, _, err) = tell(&["--output-as=xml", "stray", "words"]);
     assert_eq!((code, err.as_str()), (0, ""), "a report stays one, also for who reads both streams");
 }

@@ -8,7 +8,7 @@ use ::cib::Operation;
 use cib_client::{CibSession, Refused};
 use diagnostics::Failure;
 use messages::cib::option;
-use model::ticket::{EXPIRES, GRANT, Grant};
+use model::ticket::{DATE_ONLY, EXPIRES, GRANT, Grant};
 use model::{ExitCode, StandardRc, WallTime, parse_bool};
 use output::{Output, release};
 use std::collections::BTreeMap;
@@ -120,18 +120,34 @@ impl Site<'_> {
             }
         }
         if state.attr("granted").or(state.attr(EXPIRES)).is_some() {
-            let last = old.and_then(|old| Grant::read(|name| old.attribute(name)));
-            let is_granted = state.attr("granted").map_or(had_it, |value| parse_bool(value) == Some(true));
-            // booth before 1.2 may set the date in a call of its own (`pcmk_store_ticket_nonatomic()` in its `src/pacemaker.c`).
-            let expires = state.attr(EXPIRES).or_else(|| old?.attribute(EXPIRES)).filter(|_| is_granted);
-            match expires.and_then(|expires| Grant::new(last, expires, self.now)) {
-                Some(grant) => state.set_attr(GRANT, grant),
-                // An update cannot remove an attribute.
-                None if last.is_some() => state.set_attr(GRANT, ""),
-                None => {}
-            }
+            self.limit_grant(&mut state, old);
         }
         state
+    }
+
+    /// Adds the time that the grant lasts to an update of `granted` or `expires` (rule G1).
+    fn limit_grant(&self, state: &mut Element, old: Option<&Ticket>) {
+        let attribute = |name: &str| old?.attribute(name);
+        let last = Grant::read(attribute);
+        let granted = state.attr("granted").map(|value| parse_bool(value) == Some(true));
+        let is_granted = granted.unwrap_or_else(|| old.is_some_and(Ticket::is_granted));
+        let expires = state.attr(EXPIRES).or_else(|| attribute(EXPIRES)).filter(|_| is_granted);
+        let mut grant = expires.and_then(|expires| Grant::new(last, expires, self.now));
+        // booth before 1.2 sets the date in a call of its own, before each grant (`pcmk_grant_ticket()` in its `src/pacemaker.c`). Any
+        // other grant without a date is an administrator's, and lasts.
+        let follows_date = attribute(DATE_ONLY) == Some("true");
+        if state.attr(EXPIRES).is_none() && !follows_date && grant.take().is_some() {
+            state.set_attr(EXPIRES, 0);
+        }
+        if granted.is_none() != follows_date {
+            state.set_attr(DATE_ONLY, granted.is_none());
+        }
+        match grant {
+            Some(grant) => state.set_attr(GRANT, grant),
+            // An update cannot remove an attribute.
+            None if last.is_some() => state.set_attr(GRANT, ""),
+            None => {}
+        }
     }
 }
 
