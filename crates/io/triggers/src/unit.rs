@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Watches a systemd unit until it is down and systemd has no plan to start it again.
+//! Watches a systemd unit until it has failed and systemd has no plan to start it again. A clean stop is no event: whoever made it, such as a
+//! certificate's renewal, may be using the unit's port, and start it again at any time.
 
 use crate::hub::Subscribers;
 use crate::{Sources, Subscription, Unavailable};
@@ -7,7 +8,7 @@ use agents::systemd::{Condition, UnitSignal, UnitSignals, UnitStatus};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 /// The interval at which a unit is queried while it is not up. Its return wakes no subscriber.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -21,26 +22,18 @@ pub(crate) async fn subscribe(sources: Arc<Sources>, name: String) -> Result<Sub
         return Err(Unavailable(format!("systemd unit {name} is not active")));
     }
     let changes = subscribers.add(path);
-    Ok(Box::pin(until_down(sources, name, changes)))
+    Ok(Box::pin(until_failed(sources, name, changes)))
 }
 
-async fn until_down(
+async fn until_failed(
     sources: Arc<Sources>,
     name: String,
     mut changes: watch::Receiver<()>,
 ) -> Result<crate::Trigger, Unavailable> {
-    let mut stopped_since = None;
     loop {
         let condition = status(&sources, &name).await?.condition;
-        match condition {
-            Condition::Failed => return Ok(format!("systemd unit {name} has failed").into()),
-            Condition::Stopped => {
-                let age = stopped_since.get_or_insert_with(Instant::now).elapsed();
-                if age >= sources.restart_grace {
-                    return Ok(crate::Trigger { text: format!("systemd unit {name} has stopped"), age });
-                }
-            }
-            Condition::Up | Condition::Changing => stopped_since = None,
+        if condition == Condition::Failed {
+            return Ok(format!("systemd unit {name} has failed").into());
         }
         tokio::select! {
             changed = changes.changed() => changed.map_err(|_| no_systemd("the D-Bus connection was lost".into()))?,

@@ -220,10 +220,11 @@ impl Course {
         }
     }
 
+    /// The scheduler takes invalid parameters, such as a data folder that has gone, for a stopped resource too, but would ban the new ones.
     fn probed_old(&mut self, old: Definition, ended: Ended, instances: &mut Instances) {
         if ended.is_active() {
             self.result = Some(ended);
-        } else if finds_nothing(&ended) {
+        } else if finds_nothing(&ended) || ended.rc == OcfCode::INVALID_PARAM {
             instances.remove(&old);
         } else {
             if instances.is_proven(&old) {

@@ -131,6 +131,14 @@ fn a_failed_probe_of_the_old_instance_is_not_taken_for_its_absence() {
 }
 
 #[test]
+fn an_old_definition_that_has_become_invalid_does_not_block_the_new_one() {
+    let mut world = running("ocf:A data=old");
+    let calls = [("monitor ocf:A data=old", OcfCode::INVALID_PARAM), ("monitor ocf:A data=new", STOPPED)];
+    assert_eq!(run(&mut world, "monitor ocf:A data=new", &calls).rc, STOPPED);
+    run(&mut world, "start ocf:A data=new", &[("start ocf:A data=new", OK)]);
+}
+
+#[test]
 fn an_instance_that_was_replaced_by_hand_is_forgotten() {
     let mut world = running("systemd:shop");
     let calls = [("monitor systemd:shop", STOPPED), ("monitor systemd:shop2", OK)];

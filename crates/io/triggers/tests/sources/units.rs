@@ -39,13 +39,14 @@ async fn restarts_are_no_events_but_a_failure_is() {
 }
 
 #[tokio::test]
-async fn a_clean_stop_is_an_event_after_the_grace_period() {
-    let Some((systemd, mut subscription)) = watched_unit(ENDLESS).await else { return };
-    systemd.change(UNIT, "inactive", "dead", false).await;
-    assert_quiet(&mut subscription).await;
-    let Some((systemd, subscription)) = watched_unit(Duration::from_millis(100)).await else { return };
-    systemd.change(UNIT, "inactive", "dead", false).await;
-    assert_eq!(event(subscription).await, "systemd unit good has stopped");
+async fn a_clean_stop_is_no_event_but_a_later_failure_is() {
+    let Some((systemd, mut subscription)) = watched_unit(Duration::ZERO).await else { return };
+    for (active, sub) in [("inactive", "dead"), ("active", "running")] {
+        systemd.change(UNIT, active, sub, false).await;
+        assert_quiet(&mut subscription).await;
+    }
+    systemd.change(UNIT, "failed", "failed", false).await;
+    assert_eq!(event(subscription).await, "systemd unit good has failed");
 }
 
 #[tokio::test]
