@@ -88,14 +88,12 @@ impl Restarts {
             |lost: &mut Placed| lost.resource == call.resource && Some(lost.role) == call.action.begins();
         let was_lost = self.lost.extract_if(.., is_same).count() > 0;
         let Some(new) = evidence.new_role(event) else { return Vec::new() };
-        // No DC can know of a monitor's result sooner.
-        let is_fresh =
-            |it: Instance| it.state == State::Missing && evidence.at < it.since + evidence.activity.latency;
+        // The cluster may not know yet that an instance is missing, or may ignore that.
         let is_gone = |side: &Side| {
             evidence
                 .instances
                 .of(&side.resource, side.role)
-                .all(|(_, it)| !it.state.may_run() && !is_fresh(it))
+                .all(|(_, it)| matches!(it.state, State::Lost | State::Fenced))
         };
         let all = evidence.configuration.constraints.orderings.iter().filter(|_| was_lost);
         let own = all.filter(|it| it.first.iter().any(|first| first.is(&new.resource, new.role)));

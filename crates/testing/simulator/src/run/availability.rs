@@ -123,13 +123,12 @@ impl Run {
             self.world.note("--", format_args!("rule {rule} allows an outage"));
             return None;
         }
-        let is_served = |resource: &str| {
-            self.world
-                .physics
-                .runs_on(resource)
-                .iter()
-                .any(|node| sides.iter().flatten().any(|it| it == node))
+        // A node that was fenced during its stop is back, and may serve too.
+        let is_with_side = |node: &str| {
+            self.is_whole(node) && sides.iter().flatten().any(|it| self.world.can_hear(it, node))
         };
+        let is_served =
+            |resource: &str| self.world.physics.runs_on(resource).iter().any(|node| is_with_side(node));
         let mut services = self.workload.wanted.iter().filter(|(_, allowed)| allowed.copies == 1);
         let (resource, _) = services.find(|(resource, _)| !sides.is_empty() && !is_served(resource))?;
         Some(format!("{resource} does not run although {sides:?} could serve"))

@@ -96,6 +96,8 @@ impl World {
                 self.overhear(place.0, &message, service);
                 if service == Service::Schedulerd {
                     self.walks.plans(place.0, &message);
+                } else if (place.1, service) == (Service::Controld, Service::Based) {
+                    self.walks.recorded(place.0, &message);
                 }
                 let server = (place.0, service);
                 if let Some(&client) = self.clients.get(&(Caller::Daemon(place), server)) {

@@ -232,6 +232,17 @@ impl Walks {
         }
     }
 
+    /// Records the failures in a controller's update of the CIB that no executor has had, as without an admission (rule F4).
+    pub fn recorded(&mut self, node: u32, update: &Element) {
+        let has_failed = |op: &&Element| (op.attr("op-status"), op.attr("rc-code")) == (Some("0"), Some("1"));
+        for key in update.descendants().filter(has_failed).filter_map(|op| op.attr("transition-key")) {
+            if !self.keys.contains_key(key) {
+                self.asks(node, key);
+                self.ended(key);
+            }
+        }
+    }
+
     /// Records an action's completion.
     pub fn ended(&mut self, key: &str) {
         let Some((id, transition)) = place(key) else { return };
