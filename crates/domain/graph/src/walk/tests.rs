@@ -50,10 +50,11 @@ fn synapse(number: usize, line: &str) -> xml::Element {
     }
     action.push(attributes);
     let triggers = inputs.split_whitespace().map(|input| {
+        let (id, key) = input.split_once(':').unwrap_or((input, "x"));
         let stand_in = xml::Element::new("pseudo_event")
-            .with_attr("id", input)
+            .with_attr("id", id)
             .with_attr("operation", "x")
-            .with_attr("operation_key", "x");
+            .with_attr("operation_key", key);
         xml::Element::new("trigger").with_child(stand_in)
     });
     xml::Element::new("synapse")
@@ -242,7 +243,7 @@ fn an_abort_does_not_interrupt_the_migration_of_a_connection() {
 #[test]
 fn an_abort_does_not_cancel_the_stop_on_the_source_of_a_migration() {
     for (stopped, next) in [("vm", Run(2)), ("other", Finished(Ending::Stopped))] {
-        let lines = format!("1 vm_migrate_from_0 n2\n2 {stopped}_stop_0 n1 after 1");
+        let lines = format!("1 vm_migrate_from_0 n2\n2 {stopped}_stop_0 n1 after 1:vm_migrate_from_0");
         let mut walk = Walk::new(graph("", &lines), Limits::default());
         assert_eq!(drain(&mut walk, 0), [Run(1)]);
         walk.abort(1_000_000, Next::Restart, "Transient attribute change");

@@ -123,6 +123,8 @@ impl Aim {
 
     fn plan(&self, at: Duration, strike: &[Fault]) -> Scenario {
         let mut plan = self.base.clone();
+        // The nodes must have heard of a split before it ends, or the judge takes it for none.
+        let at = if strike == [Fault::Heal] { at + Duration::from_millis(1) } else { at };
         let faults = strike.iter().cloned().chain([Fault::AwaitService(RECOVERY)]);
         plan.faults.extend(faults.map(|fault| Moment { at, fault }));
         plan
