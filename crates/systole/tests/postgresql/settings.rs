@@ -125,7 +125,16 @@ fn what_would_fail_the_next_start_or_copy_is_reported_now() {
         database.sql(primary, "ALTER SUBSCRIPTION s SET (synchronous_commit = on)")?;
         database.sql(primary, "REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")?;
         database.set("access", "hostssl all all 192.0.2.0/24 reject")?;
-        database.until_says(standby, "SELECT count(*) FROM pg_hba_file_rules WHERE type = 'hostssl'", "1")?;
+        // The test's members share one file, so a member reloads it only if it is the one that writes it.
+        database.tool("crm_resource", &["--wait"])?;
+        for node in standbys(primary).into_iter().chain([primary]) {
+            database.until_says(
+                node,
+                "SELECT count(*) FROM pg_hba_file_rules WHERE type = 'hostssl'",
+                "1",
+            )?;
+            database.sql(node, "SELECT pg_reload_conf()")?;
+        }
         database.until_status_has("no problems")
     });
 }
