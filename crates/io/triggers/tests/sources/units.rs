@@ -2,15 +2,15 @@
 //! systemd units.
 
 use crate::mock::Systemd;
-use crate::{ENDLESS, assert_quiet, event};
+use crate::{assert_quiet, event};
 use std::time::Duration;
 use triggers::{Sources, Subscription, Target};
 
 const UNIT: &str = "good.service";
 
-async fn watched_unit(grace: Duration) -> Option<(Systemd, Subscription)> {
+async fn watched_unit() -> Option<(Systemd, Subscription)> {
     let systemd = Systemd::new().await?;
-    let sources = Sources::new(systemd.units(), systemd.settings(), grace);
+    let sources = Sources::new(systemd.units(), systemd.settings(), Duration::ZERO);
     let inactive = sources.clone().subscribe(Target::Unit("good".into())).await.err().unwrap();
     assert_eq!(inactive.0, "systemd unit good is not active");
     systemd.change(UNIT, "active", "running", false).await;
@@ -21,7 +21,7 @@ async fn watched_unit(grace: Duration) -> Option<(Systemd, Subscription)> {
 
 #[tokio::test]
 async fn restarts_are_no_events_but_a_failure_is() {
-    let Some((systemd, mut subscription)) = watched_unit(Duration::ZERO).await else { return };
+    let Some((systemd, mut subscription)) = watched_unit().await else { return };
     for (active, sub, has_job) in [
         ("reloading", "reload", true),
         ("deactivating", "stop", true),
@@ -40,7 +40,7 @@ async fn restarts_are_no_events_but_a_failure_is() {
 
 #[tokio::test]
 async fn a_clean_stop_is_no_event_but_a_later_failure_is() {
-    let Some((systemd, mut subscription)) = watched_unit(Duration::ZERO).await else { return };
+    let Some((systemd, mut subscription)) = watched_unit().await else { return };
     for (active, sub) in [("inactive", "dead"), ("active", "running")] {
         systemd.change(UNIT, active, sub, false).await;
         assert_quiet(&mut subscription).await;
@@ -51,7 +51,7 @@ async fn a_clean_stop_is_no_event_but_a_later_failure_is() {
 
 #[tokio::test]
 async fn a_failure_during_reexecution_is_found() {
-    let Some((systemd, mut subscription)) = watched_unit(ENDLESS).await else { return };
+    let Some((systemd, mut subscription)) = watched_unit().await else { return };
     systemd.vanish(Duration::from_millis(50)).await;
     assert_quiet(&mut subscription).await;
     systemd.drop_signals();
@@ -62,7 +62,7 @@ async fn a_failure_during_reexecution_is_found() {
 
 #[tokio::test]
 async fn a_lost_bus_ends_the_subscription_without_an_event() {
-    let Some((mut systemd, subscription)) = watched_unit(ENDLESS).await else { return };
+    let Some((mut systemd, subscription)) = watched_unit().await else { return };
     systemd.stop_bus();
     let lost = tokio::time::timeout(Duration::from_secs(30), subscription).await.unwrap().unwrap_err();
     assert!(lost.0.starts_with("no systemd unit can be watched: "), "{lost:?}");
