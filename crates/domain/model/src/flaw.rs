@@ -110,6 +110,7 @@ flaws! {
     WitnessTrustsDisk, "witness-trusts-disk", "a node that has booted goes on alone by its disk";
     WitnessTrustsSnapshot, "witness-trusts-snapshot", "a node claims the witness although its disk has missed generations";
     WitnessContestForOne, "witness-contest-for-one", "two nodes do without their witness although one of them reaches it";
+    LeaseWithoutClaim, "lease-without-claim", "the lease of one of two nodes leaves no time to claim the witness";
     WitnessNeverSlow, "witness-never-slow", "the wait for a verdict is the same for a slow witness";
     WitnessSlowUnheard, "witness-slow-unheard", "the wait for a watchdog ignores that its node may wait longer for a verdict";
     PgAloneUnproven, "pg-alone-unproven", "a PostgreSQL primary goes on alone while its only standby can still be promoted";

@@ -30,10 +30,11 @@ impl LeaseTimes {
     const INTERVAL_MAX: Duration = Duration::from_millis(200);
 
     /// `detection` is the sum of Corosync's `token`, `consensus` and `join`. `watchdog` is the time from a feeding to the reset.
-    pub fn new(detection: Duration, watchdog: Duration) -> LeaseTimes {
+    /// `claim` is [`crate::witness::Ruling::claim_time`], or zero without a witness.
+    pub fn new(detection: Duration, watchdog: Duration, claim: Duration) -> LeaseTimes {
         let interval = (detection / 16).clamp(Self::INTERVAL_MIN, Self::INTERVAL_MAX);
         // A beacon is confirmed by the peer's next one, so the last confirmed one can be two intervals old.
-        let term = detection + watchdog + 2 * interval;
+        let term = detection + watchdog + claim + 2 * interval;
         LeaseTimes { interval, term, answer_age: (detection / 2).max(4 * interval) }
     }
 

@@ -98,6 +98,9 @@ pub struct Ruling {
     pub is_slow: bool,
     #[serde(default)]
     pub is_peer_slow: bool,
+    /// The time that this node expects to need for its verdict after the loss of its peer, which its lease has to cover (rule W7).
+    #[serde(default)]
+    pub claim_time: Duration,
 }
 
 impl Ruling {

@@ -210,6 +210,8 @@ pub enum Fault {
     LoseSbdDisk(String),
     /// The servants of a node's SBD that monitor Pacemaker and Corosync die.
     KillServants(String),
+    /// A node's SBD is suspended, and nothing else.
+    HangSbd(String),
     /// The fabric device is added in one change with its fencing levels and a resource that needs it.
     AddFabric,
     /// The ticket is granted, or revoked.
@@ -357,6 +359,7 @@ impl fmt::Display for Fault {
             Fault::Unplug(node) => write!(f, "unplug {node}"),
             Fault::LoseSbdDisk(node) => write!(f, "lose-sbd-disk {node}"),
             Fault::KillServants(node) => write!(f, "kill-servants {node}"),
+            Fault::HangSbd(node) => write!(f, "hang-sbd {node}"),
             Fault::AddFabric => write!(f, "add-fabric"),
             Fault::Ticket(true) => write!(f, "grant"),
             Fault::Ticket(false) => write!(f, "revoke"),
@@ -478,6 +481,7 @@ impl FromStr for Fault {
             ["unplug", node] => Fault::Unplug(own(node)),
             ["lose-sbd-disk", node] => Fault::LoseSbdDisk(own(node)),
             ["kill-servants", node] => Fault::KillServants(own(node)),
+            ["hang-sbd", node] => Fault::HangSbd(own(node)),
             ["add-fabric"] => Fault::AddFabric,
             ["grant"] => Fault::Ticket(true),
             ["revoke"] => Fault::Ticket(false),

@@ -58,7 +58,8 @@ fn search_for(flaw: Flaw) -> Option<&'static str> {
         HoldsEndByDate | PlanEndsWithHolds | DoneUnobserved | FailedUpdateUndrains => {
             "--operations --nodes 3"
         }
-        StartsUnadmitted | WitnessTrustsDisk | WitnessContestForOne | WitnessNeverSlow => "--aimed",
+        StartsUnadmitted | WitnessTrustsDisk | WitnessContestForOne | WitnessNeverSlow
+        | LeaseWithoutClaim => "--aimed",
         PgAloneUnproven | PgSurvivorUnproven => "--postgresql",
         FencingGivesUp
         | StopFollowsEdit

@@ -13,6 +13,8 @@ const RETRY_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration
 const PATIENCE: Duration = Duration::from_secs(8);
 /// The latency above which a verdict may not fit into its usual time: the head start, an open request, a read and a write.
 const SLOW_LATENCY: Duration = Duration::from_millis(600);
+/// The least time that is allowed for those three requests.
+const ALLOWANCE_MIN: Duration = Duration::from_millis(200);
 /// Enough for a new connection, which takes three round trips, at that latency.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout after a slow answer or a failure, which may only show that the witness is slower still.
@@ -27,6 +29,8 @@ pub(super) struct Contact {
     paused_until: Instant,
     /// The durations of the last requests that were answered, the latest first.
     latencies: [Duration; 3],
+    /// See [`Contact::allowance`].
+    allowance: Duration,
     unusable_since: Option<Instant>,
     /// The error of the last read, and (below) of the last write. A store can refuse only one of the two.
     read_error: Option<String>,
@@ -62,6 +66,7 @@ impl Contact {
             self.paused_until = now + failing_for.clamp(RETRY_PAUSES.0, RETRY_PAUSES.1);
         } else {
             self.latencies = [now.since(began), self.latencies[0], self.latencies[1]];
+            self.adjust_allowance();
         }
         if is_write {
             self.write_error = error;
@@ -90,6 +95,21 @@ impl Contact {
 
     pub fn latency(&self) -> Duration {
         self.latencies[0]
+    }
+
+    /// Returns the time to allow for a claim's requests.
+    pub fn allowance(&self) -> Duration {
+        self.allowance.max(ALLOWANCE_MIN)
+    }
+
+    /// Follows the median latency in steps, because each change reaches the CIB.
+    fn adjust_allowance(&mut self) {
+        let mut latencies = self.latencies;
+        latencies.sort_unstable();
+        let needed = 3 * latencies[1];
+        if !(self.allowance() / 3..=self.allowance()).contains(&needed) {
+            self.allowance = (needed + needed / 2).min(3 * SLOW_LATENCY);
+        }
     }
 
     /// One late answer, as on a new connection, does not count.

@@ -157,6 +157,7 @@ impl Arbiter {
             is_confirmed: self.protocol.is_confirmed(),
             is_slow: self.protocol.may_wait_longer(),
             is_peer_slow: pact.is_peer_slow,
+            claim_time: self.head_start() + self.contact.allowance(),
         })
     }
 

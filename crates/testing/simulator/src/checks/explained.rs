@@ -254,6 +254,7 @@ impl Causes {
             | Fault::Late(node, Part::Arbiter, _)
             | Fault::LoseSbdDisk(node)
             | Fault::KillServants(node)
+            | Fault::HangSbd(node)
             | Fault::Fence(_, node) => _ = open.failed.insert(node.clone()),
             // Only a timeout is a cause; see `run::timeouts`.
             Fault::Slow(..) | Fault::Unkillable(..) => return,

@@ -151,6 +151,9 @@ fn strikes(topology: &Topology, node: &str, is_subject: bool) -> Vec<Vec<Fault>>
     if topology.has_sbd() {
         kinds.push((1, vec![Fault::KillServants(node())]));
     }
+    if topology.has(Feature::Lease) {
+        kinds.push((2, vec![Fault::HangSbd(node())]));
+    }
     if topology.has(Feature::Witness) {
         kinds.push((1, vec![Fault::Witness(WitnessFault::KillArbiter(node()))]));
         let unplugged = Fault::Witness(WitnessFault::Away(vec![node()]));

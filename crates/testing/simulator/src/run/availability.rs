@@ -159,7 +159,9 @@ impl Run {
     fn only_side(&self) -> Option<Vec<String>> {
         let [side] = <[_; 1]>::try_from(self.sides()).ok()?;
         let has_rival = self.world.physics.topology.has_small_quorums()
-            && self.lost(&side).any(|node| self.world.physics.has_power(node));
+            && self
+                .lost(&side)
+                .any(|node| self.world.physics.has_power(node) && !self.world.is_sbd_hung(node));
         (!has_rival).then_some(side)
     }
 

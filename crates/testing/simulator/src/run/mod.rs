@@ -154,7 +154,9 @@ fn carry_out(scenario: &Scenario, journal: Option<Journal>, keeps_inputs: bool) 
 
 /// Whether a node has these daemons, and they get processor time.
 fn is_whole(world: &World, node: &str, daemons: &[Service]) -> bool {
-    daemons.iter().all(|service| world.runs(node, *service)) && !world.is_frozen(node)
+    daemons.iter().all(|service| world.runs(node, *service))
+        && !world.is_frozen(node)
+        && !world.is_sbd_hung(node)
 }
 
 /// Whether those of `nodes` that are in the node list are healthy, connected and have their votes.
@@ -553,6 +555,7 @@ impl Run {
             }
             Fault::LoseSbdDisk(node) => self.lose_sbd_disk(node),
             Fault::KillServants(node) => world.kill_servants(&node),
+            Fault::HangSbd(node) => world.hang_sbd(&node),
             Fault::AddFabric => {
                 desk.zip(self.workload.fabric.clone())
                     .for_each(|(node, parts)| self.operator.configure(world, node, parts));

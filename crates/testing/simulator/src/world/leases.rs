@@ -59,6 +59,14 @@ impl World {
         self.announce_to_leases();
     }
 
+    pub(super) fn read_ruling_for_lease(&mut self, node: u32) {
+        if let Some(time) =
+            self.corosync.as_ref().and_then(|it| it.rulings.get(&node)).map(|it| it.claim_time)
+        {
+            self.tend_lease(node, Some(lease::Input::ClaimTime(time)));
+        }
+    }
+
     pub(super) fn leave_leases(&mut self, node: u32) {
         if self.sbds.get_mut(&node).and_then(|sbd| sbd.link.take()).is_some() {
             self.network.leave(GROUP, node);

@@ -61,6 +61,7 @@ pub(super) struct Sbd {
     pub fires_at: Option<Duration>,
     /// Whether the watchdog stands still with the machine.
     is_paused: bool,
+    is_hung: bool,
     watches_disk: bool,
     /// The CIB has shown quorum since Pacemaker started.
     pub has_had_quorum: bool,
@@ -111,6 +112,7 @@ impl World {
             subjects,
             fires_at: None,
             is_paused: false,
+            is_hung: false,
             watches_disk: false,
             has_had_quorum: false,
             is_start_queued: false,
@@ -131,7 +133,9 @@ impl World {
 
     pub(super) fn stop_sbd(&mut self, node: u32) {
         self.sbds.entry(node).and_modify(|sbd| sbd.is_start_queued = false);
-        self.inquire(node, Event::Stop);
+        if self.sbds.get(&node).is_some_and(|sbd| !sbd.is_hung) {
+            self.inquire(node, Event::Stop);
+        }
     }
 
     /// Kills the servants that monitor Pacemaker and the cluster layer.
@@ -142,6 +146,16 @@ impl World {
         for subject in [Subject::Cluster, Subject::Pacemaker] {
             self.end_servant(id, &subject, ServantExit::Failed);
         }
+    }
+
+    /// Suspends an SBD whose watchdog is armed, and so will end that.
+    pub fn hang_sbd(&mut self, node: &str) {
+        let sbd = self.node(node).map(|node| node.id).and_then(|id| self.sbds.get_mut(&id));
+        sbd.into_iter().for_each(|sbd| sbd.is_hung = sbd.fires_at.is_some());
+    }
+
+    pub(crate) fn is_sbd_hung(&self, node: &str) -> bool {
+        self.node(node).and_then(|node| self.sbds.get(&node.id)).is_some_and(|sbd| sbd.is_hung)
     }
 
     /// Suspends a node together with its watchdog, until it is thawed.
@@ -158,6 +172,7 @@ impl World {
 
     pub(super) fn stands_still(&self, node: u32) -> bool {
         self.frozen.contains_key(&node) && !self.starved.contains(&node)
+            || self.sbds.get(&node).is_some_and(|sbd| sbd.is_hung)
     }
 
     pub(super) fn deliver_to_sbd(&mut self, node: u32, input: SbdInput) {
@@ -199,6 +214,7 @@ impl World {
             SbdInput::Loop => {
                 self.inquire(node, Event::Tick);
                 self.join_leases(node);
+                self.read_ruling_for_lease(node);
                 self.watch_disk(node);
                 self.watch_cluster(node);
                 self.watch_pacemaker(node);

@@ -56,6 +56,8 @@ pub enum Input {
         session: u64,
     },
     Settings(RingSettings),
+    /// See [`LeaseTimes::new`].
+    ClaimTime(Duration),
     Membership(Membership),
     /// An authentic beacon from the node with this ID. Corosync also delivers the local ones.
     Beacon(u32, Route, Beacon),
@@ -99,6 +101,7 @@ pub struct Lease {
     watchdog: Duration,
     is_wanted: bool,
     settings: Option<RingSettings>,
+    claim_time: Duration,
     ring: Ring,
     group: Group,
     /// The next beacon has to go through Corosync too.
@@ -173,7 +176,8 @@ impl Lease {
     }
 
     fn times(&self) -> LeaseTimes {
-        LeaseTimes::new(self.settings.map(|it| it.detection).unwrap_or_default(), self.watchdog)
+        let claim = if flaw::has(Flaw::LeaseWithoutClaim) { Duration::ZERO } else { self.claim_time };
+        LeaseTimes::new(self.settings.map(|it| it.detection).unwrap_or_default(), self.watchdog, claim)
     }
 
     /// Whether every quorum is a majority of the listed votes, or has the witness; `None` before Corosync has answered.
@@ -221,6 +225,7 @@ impl Lease {
                 (self.local, self.session, self.group) = (node, session, Group::Free)
             }
             Input::Settings(settings) => self.settings = Some(settings),
+            Input::ClaimTime(time) => self.claim_time = time,
             Input::Membership(membership) => self.membership_changed(now, Ring::of(&membership)),
             Input::Beacon(from, Route::Corosync, beacon) if from == self.local => {
                 self.group = Group::Free;

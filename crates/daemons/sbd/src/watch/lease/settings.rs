@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Follows Corosync's timeouts, quorum settings, addresses and key. While Corosync does not answer, the last ones stay.
+//! Follows Corosync's timeouts, quorum settings, addresses and key, and the arbiter's ruling. While Corosync does not answer, the last ones stay.
 
 use super::Shared;
 use super::links::Endpoint;
 use crate::core::lease::{Input, RingSettings};
+use cluster::arbitration::read_ruling;
 use cluster::corosync::{Map, tally};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
 use std::net::{IpAddr, ToSocketAddrs as _};
+use std::path::Path;
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -52,6 +54,7 @@ async fn follow_for_a_while(
     let has_unlisted_votes = tally(map).await.ok()?.has_unlisted_votes;
     for _ in 0..LIST_INTERVALS {
         shared.report(Input::Settings(read_settings(map, has_unlisted_votes).await?));
+        shared.report(Input::ClaimTime(read_ruling(Path::new("/")).unwrap_or_default().claim_time));
         sleep(INTERVAL).await;
     }
     Some(())
