@@ -52,6 +52,14 @@ fn a_controller_that_was_started_again_leaves_without_being_fenced() {
     }
 }
 
+/// The checks accept any number of fencings of a node that has failed.
+#[test]
+fn a_join_that_waits_for_a_fencing_does_not_repeat_it() {
+    let text = include_str!("../../scenarios/join-waits-for-a-fencing.scenario");
+    let record = watch(&text.parse().unwrap()).record.join("\n");
+    assert_eq!(record.matches("wants to fence").count(), 1);
+}
+
 /// The checks accept any stop on a node that was shut down, so rule L9 needs an assertion of its own.
 #[test]
 fn a_guest_is_not_recovered_after_its_host_restarts_in_maintenance() {

@@ -104,14 +104,15 @@ impl Takeover<'_> {
     pub fn histories_to_restore(&self, peers: &Peers) -> Vec<Element> {
         let reports = self.reports;
         let Some(source) = reports.of_source() else { return Vec::new() };
-        let mut witnesses = if source.is_partial { reports.by_node.values().collect() } else { vec![source] };
-        witnesses.sort_by_key(|metadata| Reverse(metadata.last_term()));
+        let is_witness = |(name, _): &(&NodeName, _)| source.is_partial || reports.source == Some(name);
+        let mut witnesses = Vec::from_iter(reports.by_node.iter().filter(is_witness));
+        witnesses.sort_by_key(|(_, metadata)| Reverse(metadata.last_term()));
         // Only a minority knows of a shutdown there. Its report holds unless the majority has seen the node go since.
         let is_obsolete = |metadata: &CibMetadata, id: &str| {
             metadata.last_term() < reports.last_term() && !reports.is_in_last_record(&NodeId::from(id))
         };
         let (mut ids, mut states) = (BTreeSet::new(), Vec::new());
-        for metadata in witnesses {
+        for (witness, metadata) in witnesses {
             for state in metadata.left.iter().flat_map(node_state::in_status) {
                 let (Some(id), Some(name)) = (state.id(), state.attr("uname")) else { continue };
                 // The node may have been renamed or renumbered since.
@@ -119,7 +120,9 @@ impl Takeover<'_> {
                 let has_joined =
                     by_id.into_iter().chain(by_name).any(|peer| peer.join() >= JoinPhase::Integrated);
                 let is_known = Recorded::find(self.status, &id.into()).is_some_and(|known| known.has_history);
-                if !is_obsolete(metadata, id) && !has_joined && !is_known && ids.insert(id) {
+                let is_outdated = is_obsolete(metadata, id)
+                    || by_id.is_some_and(|peer| self.has_seen_fencing(peers, peer, witness));
+                if !is_outdated && !has_joined && !is_known && ids.insert(id) {
                     // A history is erased by its node's current name.
                     let mut state = state.clone();
                     state.set_attr_opt("uname", by_id.map(Peer::name));
@@ -128,6 +131,13 @@ impl Takeover<'_> {
             }
         }
         states
+    }
+
+    /// Whether a witness was there when a node was fenced for the last time. A join waits for a fencing, so the witness's report can
+    /// still have the history that this has erased.
+    fn has_seen_fencing(&self, peers: &Peers, peer: &Peer, witness: &NodeName) -> bool {
+        let fencing = peer.known_off().zip(peers.by_name(witness));
+        fencing.is_some_and(|(off, witness)| !witness.has_started_since(off.at)) && !self.is_back(peers, peer)
     }
 
     /// Whether a fenced node has been active since: by another node's status section, or by the quorum record of a node that
