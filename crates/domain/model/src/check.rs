@@ -22,6 +22,10 @@ const LOCALHOST: &str = "localhost";
 /// The exit reason of a successful start, migration or promotion that has waited for a check.
 pub const PASSED_REASON: &str = "Check passed";
 
+/// Begins the reason in [`crate::status::DOUBT`] while a check fails that has never passed on that executor. The check's own words
+/// follow. The analyses of all releases recognize the mark by this text.
+pub const NEVER_PASSED_REASON: &str = "the check has never passed there, so it causes no recovery: ";
+
 /// The meta-attributes that [`Supervision::read`] reads.
 pub const SETTINGS: [&str; 5] = [
     meta::CHECK.name(),

@@ -10,7 +10,7 @@ use super::watches::is_candidate;
 use super::{Effect, Executor, Try};
 use messages::core::{EffectId, Level, Output};
 use messages::inspection::Answer;
-use model::check::{Check, Target};
+use model::check::{Check, NEVER_PASSED_REASON, Target};
 use model::{ExecStatus, Instant, Now, OcfCode};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -180,7 +180,7 @@ impl Executor {
             _ if failure.is_some() => return,
             Answer::Unknown(why) => format!("the check cannot be run: {why}"),
             Answer::Failed(why) if self.checks.passed.get(id) != Some(&check.target) => {
-                format!("the check has never passed there, so it causes no recovery: {why}")
+                format!("{NEVER_PASSED_REASON}{why}")
             }
             Answer::Failed(why) if !streak.exceeds(tolerated, began) => {
                 format!("the check has failed: {why}")
