@@ -142,7 +142,9 @@ impl Agents {
                     task.abort();
                 }
             }
-            Effect::Guard(names) => self.guard.set(names),
+            Effect::Guard(names) => {
+                self.guard.set(names, move |units| report(id, Event::SecondCopies(units)))
+            }
             Effect::Alert(alert) => {
                 let machine = self.machine.clone();
                 tokio::spawn(async move {

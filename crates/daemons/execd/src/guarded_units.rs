@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Applies the lists of guarded units in their order, and outside the event loop, since that writes to `/etc`. Also stops the
-//! units that have slipped past the guard.
+//! Applies the lists of guarded units in their order, and outside the event loop, since that writes to `/etc`. Also reports their
+//! second copies.
 
 use agents::systemd::Units;
 use std::collections::BTreeSet;
@@ -9,18 +9,21 @@ use tokio::task::JoinHandle;
 pub(crate) struct GuardedUnits {
     units: Units,
     last: Option<JoinHandle<()>>,
+    is_reporting: bool,
 }
 
 impl GuardedUnits {
     pub fn new(units: Units) -> GuardedUnits {
-        GuardedUnits { units, last: None }
+        GuardedUnits { units, last: None, is_reporting: false }
     }
 
-    pub fn set(&mut self, names: BTreeSet<String>) {
-        let (units, previous) = (self.units.clone(), self.last.take());
-        if previous.is_none() {
-            tokio::spawn(runtime::off_loop(stop_strays(units.clone())));
+    /// The `report` of the first list with a unit serves all later ones.
+    pub fn set(&mut self, names: BTreeSet<String>, report: impl Fn(BTreeSet<String>) + Send + 'static) {
+        if !names.is_empty() && !std::mem::replace(&mut self.is_reporting, true) {
+            let units = self.units.clone();
+            tokio::spawn(runtime::off_loop(async move { units.report_second_copies(report).await }));
         }
+        let (units, previous) = (self.units.clone(), self.last.take());
         self.last = Some(tokio::spawn(async move {
             if let Some(previous) = previous
                 && let Err(error) = previous.await
@@ -29,11 +32,5 @@ impl GuardedUnits {
             }
             runtime::off_loop(async move { units.guard(&names).await }).await;
         }));
-    }
-}
-
-async fn stop_strays(units: Units) {
-    loop {
-        units.stop_next_strays().await;
     }
 }

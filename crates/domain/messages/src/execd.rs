@@ -13,7 +13,7 @@ pub use watch::{WatchOverride, WatchPolicy};
 
 use model::printable::quoted;
 use model::{ExecStatus, Interval, LegacyRc, OcfCode, WallTime};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// The protocol version that Systole implements. The peer must have at least "1".
@@ -30,6 +30,8 @@ pub const OPT_DROP_RECURRING: u32 = 1;
 pub const OPT_NOTIFY_ORIGIN_ONLY: u32 = 2;
 /// Execution option: report a recurring operation only when its result changes.
 pub const OPT_NOTIFY_CHANGES_ONLY: u32 = 4;
+
+const OP_SECOND_COPIES: &str = "systole_second_copies";
 
 /// The time from the success of a unit's start to its check: the longest that Pacemaker waits (rule T17).
 pub const START_CHECK_DELAY: std::time::Duration = std::time::Duration::from_secs(2);
@@ -554,6 +556,8 @@ pub enum Notify {
     },
     /// Another client has registered.
     NewClient,
+    /// These of the units in [`WatchPolicy::guarded`] run although the cluster does not run them there (rule T21).
+    SecondCopies(BTreeSet<String>),
 }
 
 impl Notify {
@@ -561,6 +565,10 @@ impl Notify {
         let mut notify = Element::new("lrmd_notify").with_attr("lrmd_origin", "systole");
         match self {
             Notify::NewClient => notify.set_attr("lrmd_op", OP_NEW_CLIENT),
+            Notify::SecondCopies(units) => {
+                notify.set_attr("lrmd_op", OP_SECOND_COPIES);
+                units.iter().for_each(|name| notify.push(Element::new("unit").with_attr("id", name)));
+            }
             Notify::Handled { op, rc, call_id, resource } => {
                 notify.set_attr("lrmd_rc", rc.value());
                 notify.set_attr("lrmd_callid", call_id);
@@ -603,6 +611,9 @@ impl Notify {
         let small = |name| signed(name).and_then(|value| i32::try_from(value).ok());
         match notify.attr("lrmd_op")? {
             OP_NEW_CLIENT => Some(Notify::NewClient),
+            OP_SECOND_COPIES => Some(Notify::SecondCopies(
+                notify.elements().filter_map(Element::id).map(str::to_owned).collect(),
+            )),
             OP_RSC_EXEC => Some(Notify::Executed(Box::new(OpResult {
                 call_id: small("lrmd_callid")?,
                 resource: text("lrmd_rsc_id")?,

@@ -4,6 +4,12 @@
 //! A job belongs to systemd, and outlives the action and the executor that queued it. While it waits for the units
 //! that it is ordered after, its own unit stays `inactive` (`job_is_runnable` in systemd's `src/core/job.c`).
 
+/// The transient node attribute with the IDs of the resources, separated by spaces, whose units have started on a node where the cluster
+/// does not run them (rule T21).
+pub const SECOND_COPIES_ATTRIBUTE: &str = "#second-copies";
+/// The action that stops such a copy, and the meta-attribute by which the scheduler asks for it.
+pub const END_COPY_ACTION: &str = "systole_end_copy";
+
 use crate::{Flaw, flaw};
 
 /// A unit's state, without its job.

@@ -297,7 +297,7 @@ impl Standard {
         cancel: impl Future<Output = ()> + Send,
     ) -> CallResult {
         let (standard, cancel) = (self.resolved(finder, call.agent).await, std::pin::pin!(cancel));
-        let _opening = finder.units.opening_for(call.action);
+        let _opening = finder.units.opening_for(call.action, standard);
         // systemd shows what is under way, and a Nagios plugin only checks, whatever the action.
         match surroundings.ledger().filter(|_| matches!(standard, Standard::Ocf | Standard::Lsb)) {
             Some(ledger) => Sequence { standard, finder, surroundings, ledger, cancel }.run(call).await,

@@ -3,10 +3,11 @@
 
 use crate::systemd::{Lab, ok};
 use agents::Standard;
+use model::unit::END_COPY_ACTION;
 use model::{ExecStatus, OcfCode};
 use std::fs;
 use std::path::Path;
-use std::time::Duration;
+use tokio::sync::watch;
 
 async fn packaged() -> Option<Lab> {
     let lab = Lab::new().await?;
@@ -28,6 +29,18 @@ fn names_in(folder: &Path) -> String {
 impl Lab {
     async fn guard(&self, names: &[&str]) {
         self.finder.units.guard(&names.iter().map(ToString::to_string).collect()).await;
+    }
+
+    /// Guards and probes units, and returns the reports of their second copies.
+    async fn watch(&self, names: &[&str]) -> watch::Receiver<String> {
+        self.guard(names).await;
+        for name in names {
+            self.unit(name, "monitor").await;
+        }
+        let (units, (report, reports)) = (self.finder.units.clone(), watch::channel(String::new()));
+        let report = move |copies| drop(report.send_replace(Vec::from_iter(copies).join(" ")));
+        tokio::spawn(async move { units.report_second_copies(report).await });
+        reports
     }
 
     fn guarded(&self) -> String {
@@ -124,46 +137,61 @@ async fn a_permit_that_cannot_be_written_lifts_the_guard() {
 }
 
 #[tokio::test]
-async fn a_unit_that_was_started_during_a_start_is_stopped_unless_that_needs_it() {
+async fn a_service_is_guarded_only_if_its_socket_is_a_resource() {
     let Some(lab) = packaged().await else { return };
-    let names = ["good", "plain", "many@1"];
-    lab.guard(&names).await;
-    for name in names {
-        lab.unit(name, "monitor").await;
-        lab.set_state(&format!("{name}.service"), if name == "good" { "inactive" } else { "active" }).await;
-    }
-    lab.systemd.note_start();
-    for (is_new, stops) in [(false, ""), (true, "stop:many@1.service")] {
-        assert_eq!(lab.unit("good", "start").await, ok());
-        if is_new {
-            lab.systemd.note_start();
-        }
-        lab.systemd.asked();
-        lab.finder.units.stop_next_strays().await;
-        while is_new && lab.unit("many@1", "status").await == ok() {
-            tokio::task::yield_now().await;
-        }
-        assert_eq!(lab.systemd.asked().replace("reload", "").trim(), stops);
+    lab.unit("activated", "monitor").await;
+    for (names, guarded) in
+        [(&["activated", "activated.socket"][..], "activated.service.d"), (&["activated"], "")]
+    {
+        lab.guard(names).await;
+        assert_eq!(lab.guarded(), guarded);
     }
 }
 
 #[tokio::test]
-async fn a_stray_that_survives_its_stop_is_stopped_again() {
+async fn a_second_copy_is_reported_and_stopped_only_on_request() {
     let Some(lab) = packaged().await else { return };
-    lab.guard(&["good", "short-lived"]).await;
-    lab.unit("short-lived", "monitor").await;
+    let mut reports = lab.watch(&["good", "plain", "many@1", "umbrella"]).await;
     assert_eq!(lab.unit("good", "start").await, ok());
-    lab.set_state("short-lived.service", "active").await;
     lab.systemd.note_start();
-    let mut asked = String::new();
-    for stops in 1..=2 {
-        let round = tokio::time::timeout(Duration::from_secs(60), lab.finder.units.stop_next_strays());
-        round.await.expect("a further round");
-        while asked.matches("stop:short-lived.service").count() < stops {
-            tokio::task::yield_now().await;
-            asked += &lab.systemd.asked();
-        }
+    lab.systemd.asked();
+    // The unit that the cluster runs needs the first. The last has no guard.
+    for name in ["plain", "many@1", "umbrella"] {
+        lab.set_state(&format!("{name}.service"), "active").await;
     }
+    reports.wait_for(|units| units == "many@1 umbrella").await.unwrap();
+    for name in ["good", "plain"] {
+        assert_eq!(lab.unit(name, END_COPY_ACTION).await.rc, OcfCode::UNKNOWN_ERROR);
+    }
+    assert_eq!(lab.systemd.asked().replace("reload", "").trim(), "");
+    assert_eq!(lab.unit("many@1", END_COPY_ACTION).await, ok());
+    assert_eq!(lab.systemd.asked(), "stop:many@1.service");
+    reports.wait_for(|units| units == "umbrella").await.unwrap();
+    lab.guard(&[]).await;
+    reports.wait_for(String::is_empty).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_copy_from_maintenance_is_left_to_the_probe() {
+    let Some(lab) = packaged().await else { return };
+    lab.unit("plain", "monitor").await;
+    lab.systemd.note_start();
+    lab.set_state("plain.service", "active").await;
+    lab.guard(&["plain"]).await;
+    assert_eq!(lab.unit("plain", END_COPY_ACTION).await.rc, OcfCode::UNKNOWN_ERROR);
+}
+
+#[tokio::test]
+async fn a_unit_that_an_agent_may_have_started_is_no_second_copy() {
+    let Some(lab) = packaged().await else { return };
+    let reports = lab.watch(&["plain"]).await;
+    lab.systemd.note_start();
+    while lab.permitted() != "plain.service" {
+        lab.act_within(8_000, Standard::Lsb, "missing", "start").await;
+        lab.set_state("plain.service", "active").await;
+    }
+    assert_eq!(lab.unit("plain", END_COPY_ACTION).await.rc, OcfCode::UNKNOWN_ERROR);
+    assert_eq!(*reports.borrow(), "");
 }
 
 #[tokio::test]
@@ -211,4 +239,16 @@ async fn a_triggered_service_that_is_a_resource_is_left_to_the_cluster() {
     lab.systemd.asked();
     assert_eq!((lab.unit("good.timer", "stop").await, &*lab.permitted()), (ok(), "good.service"));
     assert_eq!(lab.systemd.asked(), "reload stop:good.timer");
+}
+
+#[tokio::test]
+async fn a_resource_that_its_trigger_has_revived_is_stopped_with_that() {
+    let Some(lab) = packaged().await else { return };
+    lab.guard(&["good.timer", "good"]).await;
+    for (name, action) in [("good.timer", "start"), ("good", "start"), ("good", "stop")] {
+        assert_eq!(lab.unit(name, action).await, ok());
+    }
+    lab.set_state("good.service", "active").await;
+    assert_eq!((lab.unit("good.timer", "stop").await, &*lab.permitted()), (ok(), ""));
+    assert!(lab.systemd.asked().ends_with("stop:good.timer stop:good.service"));
 }

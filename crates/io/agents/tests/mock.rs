@@ -547,7 +547,8 @@ impl Unit {
 
     #[zbus(property)]
     fn triggered_by(&self) -> Vec<String> {
-        Vec::from_iter(self.name.strip_suffix(".service").map(|stem| format!("{stem}.timer")))
+        let kind = if self.name == "activated.service" { "socket" } else { "timer" };
+        Vec::from_iter(self.name.strip_suffix(".service").map(|stem| format!("{stem}.{kind}")))
     }
 
     /// `good.service` needs `plain.service`, through a unit that is no resource.

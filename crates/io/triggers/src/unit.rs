@@ -5,12 +5,13 @@
 use crate::hub::Subscribers;
 use crate::{Sources, Subscription, Unavailable};
 use agents::systemd::{Condition, UnitSignal, UnitSignals, UnitStatus};
+use model::unit::Activity;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-/// The interval at which a unit is queried while it is not up. Its return wakes no subscriber.
+/// The interval at which a unit is queried while it changes. Its return wakes no subscriber.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(crate) async fn subscribe(sources: Arc<Sources>, name: String) -> Result<Subscription, Unavailable> {
@@ -37,7 +38,7 @@ async fn until_failed(
         }
         tokio::select! {
             changed = changes.changed() => changed.map_err(|_| no_systemd("the D-Bus connection was lost".into()))?,
-            () = sleep(POLL_INTERVAL), if condition != Condition::Up => {}
+            () = sleep(POLL_INTERVAL), if condition == Condition::Changing => {}
         }
     }
 }
@@ -52,9 +53,12 @@ fn no_systemd(error: String) -> Unavailable {
 }
 
 async fn serve(mut signals: UnitSignals, subscribers: Arc<Subscribers<String>>) {
-    while let Some(signal) = signals.next(|path| subscribers.contains(path)).await {
+    // Most signals show a unit that is up, and need no query.
+    let is_wanted =
+        |path: &str, state: &str| subscribers.contains(path) && Activity::parse(state, "") != Activity::Up;
+    while let Some(signal) = signals.next(is_wanted).await {
         match signal {
-            UnitSignal::NotUp(path) => subscribers.wake(&path),
+            UnitSignal::Changed(path) => subscribers.wake(&path),
             UnitSignal::Reconnected => subscribers.wake_if(|_| true),
         }
         if subscribers.is_unused() {

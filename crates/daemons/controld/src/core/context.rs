@@ -63,7 +63,7 @@ handlers! {
 
     /// Sends requests to the attribute manager.
     AttrdClient { mut [io: Io, attrd: AttrdQueue], [view: View] }
-        as attrd for Context, Follower<'_>, RemoteNodes<'_>, Proxy<'_>, RemoteWatchdogs<'_>, SicknessReporter<'_>,
+        as attrd for Context, Follower<'_>, Operations<'_>, RemoteNodes<'_>, Proxy<'_>, RemoteWatchdogs<'_>, SicknessReporter<'_>,
             NodeRecorder<'_>, Planner<'_>, ResultRecorder<'_>, StatusWriter<'_>;
 
     /// Publishes trouble with this machine.

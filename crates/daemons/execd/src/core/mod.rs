@@ -86,7 +86,8 @@ pub enum Effect {
     AwaitOrphan { pid: u32 },
     /// Keep what a resource runs with for the next executor, before any later effect begins. No event follows.
     Keep { resource: String, instances: Instances },
-    /// Let only the cluster start these systemd units, and anyone all others (rule T21). No event follows.
+    /// Let only the cluster start these systemd units, and anyone all others (rule T21). Any number of [`Event::SecondCopies`]
+    /// follow, each of which replaces all earlier ones.
     Guard(BTreeSet<String>),
     /// Run an alert agent. One [`Event::Exited`] follows.
     Alert(Alert),
@@ -158,6 +159,8 @@ pub enum Event {
     Checked(CheckAnswer),
     /// A subscription has ended.
     Watch(WatchEvent),
+    /// The guarded units that run although the cluster does not run them here.
+    SecondCopies(BTreeSet<String>),
 }
 
 /// A connected client.
@@ -216,6 +219,7 @@ pub struct Executor {
     watches: Watches,
     follow_ups: FollowUps,
     checks: Checks,
+    second_copies: BTreeSet<String>,
     outputs: VecDeque<Output<Effect>>,
 }
 
@@ -240,6 +244,7 @@ impl Executor {
             watches: Watches::default(),
             follow_ups: FollowUps::default(),
             checks: Checks::default(),
+            second_copies: BTreeSet::new(),
             outputs: VecDeque::new(),
         };
         for orphan in config.orphans {
@@ -458,6 +463,9 @@ impl Executor {
                     }
                 }
                 self.set_watch_policy(Some((client, policy.clone())), now.instant);
+                if !self.second_copies.is_empty() {
+                    self.report_second_copies();
+                }
                 Answer::code(LegacyRc::OK, call_id)
             }
             Request::Watch(_) => Answer::code(LegacyRc::EOPNOTSUPP, call_id),
@@ -583,6 +591,10 @@ impl Core for Executor {
                 self.watch_ended(effect, event, now.instant)
             }
             Input::Done { effect, event: Event::Checked(answer) } => self.check_answered(effect, answer, now),
+            Input::Done { event: Event::SecondCopies(units), .. } => {
+                self.second_copies = units;
+                self.report_second_copies();
+            }
             Input::Done { effect, event } => self.exited(effect, event, now),
             Input::Tick => {}
             Input::Shutdown => return self.shut_down(now),

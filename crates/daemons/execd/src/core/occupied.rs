@@ -149,7 +149,7 @@ impl Executor {
         let Some((resource, occupant)) = occupant else { return self.alert_ended(effect, &event) };
         let (resource, number, was_stuck) = (resource.clone(), occupant.number, occupant.stuck.is_some());
         match event {
-            Event::Watch(_) | Event::Checked(_) => {}
+            Event::Watch(_) | Event::Checked(_) | Event::SecondCopies(_) => {}
             Event::Exited { .. } if was_stuck => {
                 self.occupied.remove(&resource);
                 let text = format!("The agent that blocked resource '{resource}' has exited");

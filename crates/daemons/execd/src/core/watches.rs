@@ -11,7 +11,7 @@
 use super::operation::{Op, OpNumber, State};
 use super::{Effect, Executor, Resource};
 use messages::core::{ClientId, EffectId, Level, Output};
-use messages::execd::{WatchOverride, WatchPolicy};
+use messages::execd::{Notify, WatchOverride, WatchPolicy};
 use model::check::Supervision;
 use model::status::HAS_FAILED_META;
 use model::{Flaw, Instant, flaw};
@@ -109,6 +109,12 @@ impl Executor {
         for resource in self.resources.keys().cloned().collect::<Vec<_>>() {
             self.update_watch(&resource, None, now);
             self.update_check(&resource, now);
+        }
+    }
+
+    pub(super) fn report_second_copies(&mut self) {
+        if let Some((client, _)) = self.watches.policy {
+            self.notify_client(client, Notify::SecondCopies(self.second_copies.clone()).to_xml());
         }
     }
 

@@ -222,6 +222,10 @@ impl Unit {
         &self.name
     }
 
+    pub fn path(&self) -> &str {
+        self.path.as_str()
+    }
+
     /// Starts, stops or restarts the unit. With `single`, the request is repeated only if systemd has not acted on it.
     pub async fn job(&self, action: &str, single: Option<&SingleRun>) -> Result<JobEnd> {
         // The name may be an alias, but signals carry the primary ID.

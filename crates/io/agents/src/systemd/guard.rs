@@ -2,21 +2,20 @@
 //! Has systemd refuse the start of a managed unit on a node where the cluster does not run it (rule T21).
 //!
 //! A guarded unit has a *link* among its drop-ins in `/etc`, to a file of the package. That file asserts that the unit has a *permit*,
-//! an empty file in `/run`. So a reboot leaves the guard and ends all permits, and a link does nothing once the package has gone.
+//! a file in `/run`. So a reboot leaves the guard and ends all permits, and a link does nothing once the package has gone.
 //!
 //! systemd evaluates an assertion at each start, whoever asks for it, and before any of the unit's commands (`unit_start` in its
 //! `src/core/unit.c`). So a permit needs no reload, and a refusal touches nothing. `RefuseManualStart=` would refuse the cluster
 //! too, and would not hold at boot.
 
 use nix::time::ClockId;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
-use tokio::sync::watch;
+use std::time::{Duration, Instant};
 
 /// Sorts before the drop-in of a running unit, whose description then takes precedence.
 const LINK: &str = "40-systole-guard.conf";
@@ -25,45 +24,88 @@ const UNITS: &str = "etc/systemd/system";
 const PERMITS: &str = "run/systole-guard";
 /// The permit for all units. No unit has this name, which lacks a suffix.
 const STARTING: &str = "cluster-is-starting";
+/// The text of a [`Permit::Lent`]. Any other file is a [`Permit::Own`], such as an empty one that an administrator has made.
+const LENT: &str = "lent\n";
+/// The time after a start in which the DC asks for the next resource.
+const QUIET_TIME: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(super) struct Guard {
     root: PathBuf,
     candidates: Mutex<Candidates>,
-    openings: watch::Sender<Openings>,
+    /// The starts of all resources, and (below) of those that are no units.
+    starts: Mutex<Starts>,
+    agent_starts: Mutex<Starts>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Permit {
+    /// The cluster runs the unit on this node.
+    Own,
+    /// The cluster runs something here that starts the unit.
+    Lent,
 }
 
 #[derive(Debug, Default)]
-struct Openings {
-    /// The number of [`Opening`]s that exist.
-    open: usize,
-    /// The monotonic time of the first one after which nobody has looked for strays.
-    unchecked_since: Option<Duration>,
+struct Starts {
+    running: usize,
+    last_end: Option<Instant>,
 }
 
-/// A unit gets its link once it is configured and known, unless it has a part that is not configured.
+impl Starts {
+    fn end(&mut self) {
+        (self.running, self.last_end) = (self.running - 1, Some(Instant::now()));
+    }
+
+    fn is_recent(&self) -> bool {
+        self.running > 0 || self.last_end.is_some_and(|end| end.elapsed() < QUIET_TIME)
+    }
+}
+
+#[derive(Debug)]
+struct Configured {
+    /// The name that its resource has for the unit.
+    given_name: String,
+    /// The monotonic time since which only the cluster may start it.
+    since: Duration,
+}
+
+/// What systemd says of a unit.
+#[derive(Debug)]
+pub(super) struct Known {
+    /// The D-Bus object, which is the same for all its names.
+    pub path: String,
+    /// Its parts and activators.
+    pub ties: Vec<String>,
+}
+
+/// A unit gets its link once it is configured and known, unless it is tied to one that is not configured.
 #[derive(Debug, Default)]
 struct Candidates {
-    configured: BTreeSet<String>,
+    configured: BTreeMap<String, Configured>,
     /// The units whose state on this node is known, so that each has its permit if it runs. The cluster leaves a unit alone on a
-    /// node where it does not probe it (`resource-discovery`), and there it may serve another purpose. Each has its parts.
-    known: BTreeMap<String, Vec<String>>,
+    /// node where it does not probe it (`resource-discovery`), and there it may serve another purpose.
+    known: BTreeMap<String, Known>,
 }
 
 impl Candidates {
-    /// Whether a refusal of the unit could leave something running that no probe would find.
-    fn has_loose_part(&self, unit: &str) -> bool {
-        self.known.get(unit).into_iter().flatten().any(|part| !self.configured.contains(part))
+    /// Whether a refusal of the unit could break another, or leave one running that no probe would find.
+    fn has_loose_tie(&self, unit: &str) -> bool {
+        let mut ties = self.known.get(unit).into_iter().flat_map(|known| &known.ties);
+        ties.any(|tie| !self.configured.contains_key(tie))
     }
 
     fn is_due(&self, unit: &str) -> bool {
-        self.configured.contains(unit) && self.known.contains_key(unit) && !self.has_loose_part(unit)
+        self.configured.contains_key(unit) && self.known.contains_key(unit) && !self.has_loose_tie(unit)
     }
 }
 
 /// Permits all units for as long as it exists.
 #[derive(Debug)]
-pub(crate) struct Opening(Arc<Guard>);
+pub(crate) struct Opening {
+    guard: Arc<Guard>,
+    is_for_agent: bool,
+}
 
 /// Whether a drop-in's path is that of a guard.
 pub(super) fn is_link(path: &str) -> bool {
@@ -88,30 +130,37 @@ fn remove(file: &Path) -> bool {
 
 impl Guard {
     pub fn under(root: PathBuf) -> Arc<Guard> {
-        Arc::new(Guard { root, candidates: Mutex::default(), openings: watch::Sender::default() })
+        let (candidates, starts, agent_starts) = Default::default();
+        Arc::new(Guard { root, candidates, starts, agent_starts })
     }
 
-    /// Guards these units and no others. Returns the units whose drop-ins have changed.
-    pub fn configure(&self, mut units: BTreeSet<String>) -> Vec<String> {
+    /// Guards these units and no others. Each has the name that its resource gives it. Returns the units whose drop-ins have changed.
+    pub fn configure(&self, mut units: BTreeMap<String, String>) -> Vec<String> {
         // mount(8) bypasses systemd, and a refused entry of fstab would end the boot in emergency mode.
-        units.retain(|unit| !unit.ends_with(".mount"));
+        units.retain(|unit, _| !unit.ends_with(".mount"));
         // An executor that has died during a start has left this permit.
-        self.close(&self.openings.borrow());
+        self.close(&locked(&self.starts));
+        let now = ClockId::CLOCK_MONOTONIC.now().map_or(Duration::MAX, Duration::from);
         let mut candidates = locked(&self.candidates);
-        candidates.configured = units;
+        let before = std::mem::take(&mut candidates.configured);
+        for (unit, given_name) in units {
+            let since = before.get(&unit).map_or(now, |it| it.since);
+            candidates.configured.insert(unit, Configured { given_name, since });
+        }
         let units = &candidates.configured;
         let mut changed = Vec::from_iter(self.linked());
-        changed
-            .retain(|unit| (!units.contains(unit) || candidates.has_loose_part(unit)) && self.unlink(unit));
-        changed.extend(units.iter().filter(|unit| candidates.is_due(unit) && self.link(unit)).cloned());
+        changed.retain(|unit| {
+            (!units.contains_key(unit) || candidates.has_loose_tie(unit)) && self.unlink(unit)
+        });
+        changed.extend(units.keys().filter(|unit| candidates.is_due(unit) && self.link(unit)).cloned());
         changed
     }
 
-    /// Notes a unit's parts, and that it has its permit if it runs. Returns whether its drop-ins have changed.
-    pub fn adopt(&self, unit: &str, parts: Vec<String>) -> bool {
+    /// Notes that a unit has its permit if it runs. Returns whether its drop-ins have changed.
+    pub fn adopt(&self, unit: &str, known: Known) -> bool {
         let mut candidates = locked(&self.candidates);
-        candidates.known.insert(unit.to_owned(), parts);
-        if candidates.has_loose_part(unit) {
+        candidates.known.insert(unit.to_owned(), known);
+        if candidates.has_loose_tie(unit) {
             self.unlink(unit)
         } else {
             candidates.is_due(unit) && self.link(unit)
@@ -119,7 +168,30 @@ impl Guard {
     }
 
     pub fn is_configured(&self, unit: &str) -> bool {
-        locked(&self.candidates).configured.contains(unit)
+        locked(&self.candidates).configured.contains_key(unit)
+    }
+
+    pub fn given_name(&self, unit: &str) -> Option<String> {
+        locked(&self.candidates).configured.get(unit).map(|it| it.given_name.clone())
+    }
+
+    /// Returns the units with this object path, or all, whose start would be a second copy if it has no permit.
+    pub fn watched(&self, path: Option<&str>) -> Vec<String> {
+        let candidates = locked(&self.candidates);
+        let found = candidates.known.iter().filter(|(_, known)| path.is_none_or(|path| known.path == path));
+        found
+            .map(|(unit, _)| unit)
+            .filter(|unit| candidates.configured.contains_key(*unit))
+            .cloned()
+            .collect()
+    }
+
+    /// Returns the monotonic time since which that holds for a unit, unless it has a permit under this name.
+    pub fn watched_since(&self, unit: &str) -> Option<Duration> {
+        let is_permitted = self.is_permitted(unit);
+        let candidates = locked(&self.candidates);
+        let configured = candidates.configured.get(unit).filter(|_| candidates.known.contains_key(unit));
+        configured.filter(|_| !is_permitted).map(|it| it.since)
     }
 
     pub fn covers(&self, unit: &str) -> bool {
@@ -127,8 +199,8 @@ impl Guard {
     }
 
     /// Permits a unit, by its primary name. If that fails, it lifts the guard of `name`, which must not outweigh the cluster.
-    pub fn permit(&self, id: &str, name: &str) -> io::Result<()> {
-        self.write_permit(id).inspect_err(|error| {
+    pub fn permit(&self, id: &str, name: &str, permit: Permit) -> io::Result<()> {
+        self.write_permit(id, permit).inspect_err(|error| {
             tracing::warn!("Not guarding systemd unit {name}, since its permit cannot be written: {error}");
             locked(&self.candidates).known.remove(name);
             self.unlink(name);
@@ -139,58 +211,35 @@ impl Guard {
         self.root.join(PERMITS).join(id).exists()
     }
 
+    pub fn is_lent(&self, id: &str) -> bool {
+        fs::read(self.root.join(PERMITS).join(id)).is_ok_and(|text| text == LENT.as_bytes())
+    }
+
     pub fn revoke(&self, id: &str) {
         remove(&self.root.join(PERMITS).join(id));
     }
 
     /// Permits all units during a start. A unit or an agent may start any other, even one that is a later resource.
-    pub fn open(self: &Arc<Guard>) -> Opening {
-        self.openings.send_modify(|openings| {
-            openings.open += 1;
-            openings.unchecked_since =
-                openings.unchecked_since.or(ClockId::CLOCK_MONOTONIC.now().ok().map(Into::into));
-            if openings.open == 1
-                && let Err(error) = self.write_permit(STARTING)
-            {
-                tracing::warn!("Cannot let this start use other resources' systemd units: {error}");
-            }
-        });
-        Opening(Arc::clone(self))
-    }
-
-    pub fn is_open(&self) -> bool {
-        self.openings.borrow().open > 0
-    }
-
-    /// Waits until the guard has been open, and then closed for some time. Returns the monotonic time at which it was opened.
-    pub async fn closed_for(&self, time: Duration) -> Duration {
-        let mut changes = self.openings.subscribe();
-        loop {
-            let mut since = None;
-            if tokio::time::timeout(time, changes.changed()).await.is_err() {
-                self.openings.send_if_modified(|openings| {
-                    since = openings.unchecked_since.take_if(|_| openings.open == 0);
-                    false
-                });
-                if let Some(since) = since {
-                    return since;
-                }
-                // The sender is a field of `self`, so this ends only with a change.
-                let _ = changes.changed().await;
-            }
+    pub fn open(self: &Arc<Guard>, is_for_agent: bool) -> Opening {
+        locked(&self.agent_starts).running += usize::from(is_for_agent);
+        let mut starts = locked(&self.starts);
+        starts.running += 1;
+        if starts.running == 1
+            && let Err(error) = self.write_permit(STARTING, Permit::Own)
+        {
+            tracing::warn!("Cannot let this start use other resources' systemd units: {error}");
         }
+        Opening { guard: Arc::clone(self), is_for_agent }
     }
 
-    /// Has the next [`Guard::closed_for`] return this earlier time again.
-    pub fn look_again(&self, since: Duration) {
-        self.openings.send_modify(|openings| openings.unchecked_since = Some(since));
+    /// Whether the cluster starts a resource on this node, or has just done so.
+    pub fn is_any_starting(&self) -> bool {
+        locked(&self.starts).is_recent()
     }
 
-    /// The guarded units that have no permit under their configured name.
-    pub fn without_permit(&self) -> Vec<String> {
-        let mut units = Vec::from_iter(locked(&self.candidates).configured.iter().cloned());
-        units.retain(|unit| self.covers(unit) && !self.is_permitted(unit));
-        units
+    /// The same for the resources that are no units.
+    pub fn is_agent_starting(&self) -> bool {
+        locked(&self.agent_starts).is_recent()
     }
 
     /// Whether the package's file is there. An installation under a prefix lacks it, as does a trial cluster.
@@ -198,16 +247,16 @@ impl Guard {
         self.root.join(PACKAGED).exists()
     }
 
-    fn close(&self, openings: &Openings) {
-        if openings.open == 0 {
+    fn close(&self, starts: &Starts) {
+        if starts.running == 0 {
             self.revoke(STARTING);
         }
     }
 
-    fn write_permit(&self, name: &str) -> io::Result<()> {
+    fn write_permit(&self, name: &str, permit: Permit) -> io::Result<()> {
         let folder = self.root.join(PERMITS);
         fs::create_dir_all(&folder)?;
-        fs::write(folder.join(name), "")
+        fs::write(folder.join(name), if permit == Permit::Lent { LENT } else { "" })
     }
 
     fn link_of(&self, unit: &str) -> PathBuf {
@@ -255,10 +304,12 @@ impl Guard {
 
 impl Drop for Opening {
     fn drop(&mut self) {
-        self.0.openings.send_modify(|openings| {
-            openings.open -= 1;
-            self.0.close(openings);
-        });
+        if self.is_for_agent {
+            locked(&self.guard.agent_starts).end();
+        }
+        let mut starts = locked(&self.guard.starts);
+        starts.end();
+        self.guard.close(&starts);
     }
 }
 
@@ -278,15 +329,15 @@ mod tests {
     fn all_units_are_permitted_until_the_last_start_has_ended() {
         let root = tempfile::tempdir().unwrap();
         let guard = Guard::under(root.path().into());
-        let (first, second) = (guard.open(), guard.open());
+        let (first, second) = (guard.open(true), guard.open(false));
         drop(first);
-        guard.configure(BTreeSet::new());
+        guard.configure(BTreeMap::new());
         assert!(guard.is_permitted(STARTING));
         drop(second);
         assert!(!guard.is_permitted(STARTING));
 
-        std::mem::forget(guard.open());
-        Guard::under(root.path().into()).configure(BTreeSet::new());
+        std::mem::forget(guard.open(false));
+        Guard::under(root.path().into()).configure(BTreeMap::new());
         assert!(!guard.is_permitted(STARTING), "the next executor ends what a dead one has left");
     }
 }

@@ -5,6 +5,7 @@
 //! give its resulting state.
 
 mod bus;
+mod copies;
 mod definition;
 mod drop_in;
 mod guard;
@@ -14,7 +15,6 @@ mod permits;
 mod reload;
 mod signals;
 mod single_run;
-mod strays;
 
 use crate::Boxed;
 use crate::DescribeError;

@@ -7,7 +7,7 @@ use super::{Units, drop_in, full_name, is_name};
 use crate::Boxed;
 use crate::Verdict;
 use crate::standard::{Call, CallResult};
-use model::unit::{Activity, Presence};
+use model::unit::{Activity, END_COPY_ACTION, Presence};
 use model::{ExecStatus, Interval, OcfCode};
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -36,7 +36,7 @@ fn is_settled(presence: Presence) -> bool {
     matches!(presence, Presence::Running | Presence::Stopped)
 }
 
-pub(super) fn is_up(state: &str) -> bool {
+fn is_up(state: &str) -> bool {
     Activity::parse(state, "") == Activity::Up
 }
 
@@ -100,6 +100,7 @@ impl Units {
                 "monitor" | "status" => async { self.monitor(&self.bus.unit(&name).await?).await }.await,
                 "start" => self.start(&name).await,
                 "stop" => self.stop(&name, end_of_wait(call.timeout_ms)).await,
+                END_COPY_ACTION => self.end_copy(&name, end_of_wait(call.timeout_ms)).await,
                 "restart" => self.restart(&name).await,
                 action => {
                     let reason = format!("Action {action} not implemented for systemd resources");
@@ -175,13 +176,20 @@ impl Units {
         Ok(verdict)
     }
 
+    /// Stops a unit if it still is a second copy. The cluster may have started it since the DC's request, also for another resource.
+    async fn end_copy(&self, name: &str, end_of_wait: Option<Instant>) -> zbus::Result<Verdict> {
+        let Some(unit) = self.second_copy(name).await? else {
+            return Ok(failed(format!("systemd unit {name} is no second copy any more")));
+        };
+        let verdict = self.stop_with_jobs(&unit, end_of_wait).await?;
+        // Its socket would fail at the unit's start limit. The call fails for a unit that is not loaded, which has no count.
+        let _ = self.bus.reset_failed(name).await;
+        Ok(verdict)
+    }
+
     /// systemd leaves a trigger's services running, and the trigger would start them on the next node too. Only the trigger decides the
     /// result: a failed stop means fencing, and Pacemaker does not stop those services at all (rule T21).
-    pub(super) async fn stop_with_jobs(
-        &self,
-        unit: &Unit,
-        end_of_wait: Option<Instant>,
-    ) -> zbus::Result<Verdict> {
+    async fn stop_with_jobs(&self, unit: &Unit, end_of_wait: Option<Instant>) -> zbus::Result<Verdict> {
         let verdict = self.stop_unit(unit).await?;
         if verdict.rc != OcfCode::OK {
             return Ok(verdict);

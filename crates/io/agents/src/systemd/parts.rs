@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Finds the *parts* of a unit: those that its stop takes down, but that can start although it is refused (rule T21). Debian's
 //! `postgresql.service` runs nothing itself, and its servers are its parts.
+//!
+//! Also finds its *activators*, the sockets and paths that start it. They fail if it is refused again and again (`TriggerLimitBurst=`
+//! in systemd.socket(5) and systemd.path(5)).
 
 use super::bus::Unit;
 
 #[derive(Debug, Default)]
 pub(super) struct Parts {
     pub names: Vec<String>,
+    pub activators: Vec<String>,
     /// Whether the last start of the unit itself has failed an assertion.
     pub was_refused: bool,
 }
@@ -22,9 +26,11 @@ impl Parts {
         let mut names = [list("RequiredBy"), list("BoundBy")].concat();
         names.retain(|name| !later.contains(name));
         names.extend([list("ConsistsOf"), list("PropagatesStopTo")].concat());
+        let mut activators = list("TriggeredBy");
+        activators.retain(|name| name.ends_with(".socket") || name.ends_with(".path"));
         // The result is also false before the first start.
         let was_tried = value("AssertTimestampMonotonic").and_then(|it| u64::try_from(it).ok()) > Some(0);
         let has_passed = value("AssertResult").and_then(|it| bool::try_from(it).ok()).unwrap_or(true);
-        Ok(Parts { names, was_refused: was_tried && !has_passed })
+        Ok(Parts { names, activators, was_refused: was_tried && !has_passed })
     }
 }

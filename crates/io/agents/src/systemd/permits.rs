@@ -2,10 +2,10 @@
 //! Keeps the guard's permits in step with what the cluster runs here, and follows a timer, socket or path unit to its services (rule T21).
 
 use super::bus::Unit;
-use super::guard::Opening;
+use super::guard::{Known, Opening, Permit};
 use super::parts::Parts;
 use super::{Units, drop_in, full_name, is_name};
-use crate::Boxed;
+use crate::{Boxed, Standard};
 use model::unit::Presence;
 use std::collections::BTreeSet;
 
@@ -25,7 +25,10 @@ impl Units {
     /// Lets only the cluster start these units, as far as it probes them on this node, and lets anyone start all others.
     pub fn guard<'a>(&'a self, names: &'a BTreeSet<String>) -> Boxed<'a, ()> {
         Box::pin(async move {
-            let units = names.iter().map(|name| full_name(name, false)).filter(|name| is_name(name));
+            let units = names
+                .iter()
+                .map(|name| (full_name(name, false), name.clone()))
+                .filter(|(unit, _)| is_name(unit));
             for unit in self.guard.configure(units.collect()) {
                 self.reload_now(&unit).await;
             }
@@ -33,25 +36,29 @@ impl Units {
     }
 
     /// Lifts the guard for the duration of an action that starts a resource of any class.
-    pub(crate) fn opening_for(&self, action: &str) -> Option<Opening> {
+    pub(crate) fn opening_for(&self, action: &str, standard: Standard) -> Option<Opening> {
         let is_start = matches!(action, "start" | "promote" | "migrate_from");
-        (is_start && self.guard.is_installed()).then(|| self.guard.open())
+        (is_start && self.guard.is_installed()).then(|| self.guard.open(standard != Standard::Systemd))
     }
 
     /// Notes that the cluster runs a unit here. Returns whether that could be recorded.
     pub(super) async fn permit(&self, unit: &Unit) -> zbus::Result<bool> {
-        let mut permitted = vec![(unit.get("Id").await?, unit.name().to_owned())];
-        permitted.extend(triggered(unit).await?.into_iter().map(|name| (name.clone(), name)));
-        Ok(permitted.iter().all(|(id, name)| self.guard.permit(id, name).is_ok()))
+        let (id, services) = (unit.get("Id").await?, triggered(unit).await?);
+        let mut lacking = services.iter().filter(|name| !self.guard.is_permitted(name));
+        Ok(self.guard.permit(&id, unit.name(), Permit::Own).is_ok()
+            && lacking.all(|name| self.guard.permit(name, name, Permit::Lent).is_ok()))
     }
 
-    /// Notes that the cluster does not run a unit here. Its service keeps the permit while the cluster runs a trigger of it: a
+    /// Notes that the cluster does not run a unit here. A trigger that the cluster runs lends it a permit: a
     /// socket fails if its service is refused again and again (`TriggerLimitBurst=` in systemd.socket(5)).
     pub(super) async fn revoke(&self, unit: &Unit) -> zbus::Result<()> {
         let id = unit.get("Id").await?;
-        if !self.guard.is_permitted(&id)
-            || unit.list("TriggeredBy").await?.iter().any(|trigger| self.guard.is_permitted(trigger))
-        {
+        if !self.guard.is_permitted(&id) {
+            return Ok(());
+        }
+        if unit.list("TriggeredBy").await?.iter().any(|trigger| self.guard.is_permitted(trigger)) {
+            // A failure is logged, and lifts the guard.
+            let _ = self.guard.permit(&id, unit.name(), Permit::Lent);
             return Ok(());
         }
         self.guard.revoke(&id);
@@ -70,7 +77,8 @@ impl Units {
 
     /// Guards a unit whose permit is up to date, if the configuration wants that and its parts allow it.
     pub(super) fn adopt(&self, unit: &Unit, parts: Parts) {
-        if self.guard.adopt(unit.name(), parts.names) {
+        let known = Known { path: unit.path().to_owned(), ties: [parts.names, parts.activators].concat() };
+        if self.guard.adopt(unit.name(), known) {
             self.reload_later(unit.name());
         }
     }
@@ -91,14 +99,15 @@ impl Units {
         Ok(false)
     }
 
-    /// Returns the services of a trigger that are not stopped, except resources, which the cluster stops when it wants to.
+    /// Returns the services of a trigger that are not stopped, except the resources that the cluster runs here, and stops when it
+    /// wants to. A client of a socket may have started one again that the cluster has stopped.
     pub(super) async fn jobs_of(&self, unit: &Unit) -> zbus::Result<Vec<String>> {
         let mut jobs = Vec::new();
         for name in triggered(unit).await? {
-            let is_resource = self.guard.is_configured(&name)
-                || self.guard.covers(&name)
-                || drop_in::exists(&self.folder, &name);
-            if !is_resource && self.bus.state(&name).await?.presence() != Presence::Stopped {
+            let is_resource = self.guard.is_configured(&name) || self.guard.covers(&name);
+            let is_run_here =
+                drop_in::exists(&self.folder, &name) || is_resource && !self.guard.is_lent(&name);
+            if !is_run_here && self.bus.state(&name).await?.presence() != Presence::Stopped {
                 jobs.push(name);
             }
         }

@@ -2,7 +2,6 @@
 //! One subscription to the state changes of all units, and the query that tells a stopped unit from a restarting one.
 
 use super::bus::{self, PROPERTIES, SYSTEMD, UNIT, UnitState};
-use super::operations::is_up;
 use super::{Units, full_name, is_name, with_timeout};
 use crate::Boxed;
 use futures_core::Stream;
@@ -48,8 +47,8 @@ pub struct UnitStatus {
 /// A reason to query units again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum UnitSignal {
-    /// The unit with this object path has changed, and is not up.
-    NotUp(String),
+    /// The unit with this object path has changed.
+    Changed(String),
     /// systemd has reconnected to the bus, as after `daemon-reexec`. Signals may have been lost.
     Reconnected,
 }
@@ -104,16 +103,17 @@ impl Units {
 }
 
 impl UnitSignals {
-    /// Returns the next signal, skipping units whose object path is not wanted; `None` once the connection is lost.
-    pub async fn next(&mut self, is_wanted: impl Fn(&str) -> bool) -> Option<UnitSignal> {
+    /// Returns the next signal; `None` once the connection is lost. `is_wanted` takes a unit's object path and its `ActiveState`, which is
+    /// empty if the signal lacks it.
+    pub async fn next(&mut self, is_wanted: impl Fn(&str, &str) -> bool) -> Option<UnitSignal> {
         loop {
             tokio::select! {
                 change = next(&mut self.changes) => {
                     let change = change?;
                     let header = change.header();
-                    let path = header.path().map(|path| path.as_str()).filter(|path| is_wanted(path));
-                    if let Some(path) = path.filter(|_| !reports_up(&change)) {
-                        return Some(UnitSignal::NotUp(path.to_owned()));
+                    let state = active_state(&change).unwrap_or_default();
+                    if let Some(path) = header.path().map(|path| path.as_str()).filter(|path| is_wanted(path, &state)) {
+                        return Some(UnitSignal::Changed(path.to_owned()));
                     }
                 }
                 owner = next(&mut self.owners) => {
@@ -138,9 +138,8 @@ async fn next(stream: &mut MessageStream) -> Option<Message> {
     poll_fn(|context| Pin::new(&mut *stream).poll_next(context)).await?.ok()
 }
 
-/// Whether a `PropertiesChanged` signal shows that the unit is up. Most do, and they need no query.
-fn reports_up(change: &Message) -> bool {
-    let body: Option<(String, HashMap<String, OwnedVariant>, Vec<String>)> = change.body().deserialize().ok();
-    let state = body.as_ref().and_then(|(_, changed, _)| changed.get("ActiveState"));
-    state.is_some_and(|state| state.downcast_ref::<&str>().is_ok_and(is_up))
+fn active_state(change: &Message) -> Option<String> {
+    let (_, changed, _): (String, HashMap<String, OwnedVariant>, Vec<String>) =
+        change.body().deserialize().ok()?;
+    changed.get("ActiveState")?.downcast_ref::<&str>().ok().map(str::to_owned)
 }

@@ -15,7 +15,7 @@ const UNITS: &str = r"cd /etc/systemd/system
 const REFUSED: &str = "systemctl start back 2>&1 | grep 'Assertion failed' && ! systemctl is-active back";
 const ALLOWED: &str = "systemctl start back && systemctl stop back";
 /// Gets past the guard while the cluster starts `slow`, and waits for the end of that copy.
-const STRAY: &str = "crm_resource -r slow -m -p target-role -v Started
+const SECOND_COPY: &str = "crm_resource -r slow -m -p target-role -v Started
     timeout 30 sh -c 'until systemctl start back; do sleep 0.2; done; while systemctl is-active back; do sleep 0.2; done'";
 
 pub(super) fn starts_by_hand(testbed: &mut Testbed) -> Result<String> {
@@ -46,9 +46,9 @@ pub(super) fn starts_by_hand(testbed: &mut Testbed) -> Result<String> {
     }
     let started_at = "systemctl show --property=ActiveEnterTimestampMonotonic,ActiveState back";
     let before = testbed.run(SUCCESSOR, started_at)?;
-    testbed.run_within(SETTLE_TIMEOUT, MEMBER, STRAY).context("during another start")?;
+    testbed.run_within(SETTLE_TIMEOUT, MEMBER, SECOND_COPY).context("during another start")?;
     rest(testbed)?;
-    ensure!(testbed.run(SUCCESSOR, started_at)? == before, "the stray's end has disturbed the real copy");
+    ensure!(testbed.run(SUCCESSOR, started_at)? == before, "the second copy's end has disturbed the real copy");
     testbed.run_within(SETTLE_TIMEOUT, SUCCESSOR, delete)?;
     rest(testbed)?;
     for node in [SUCCESSOR, MEMBER, REMOTE] {

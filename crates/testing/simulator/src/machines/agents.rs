@@ -30,7 +30,8 @@ impl Machines {
         effect: Effect,
     ) -> Vec<(Duration, AnyEvent)> {
         match effect {
-            Effect::Run(run) => {
+            Effect::Run(mut run) => {
+                self.signals.extend(self.second_copies.act(node, &mut run));
                 let (resource, action) = (run.resource.clone(), run.action.clone());
                 let outcome = self.run_agent(now, node, &run);
                 let takes = outcome.last().map_or(Duration::ZERO, |(after, _)| *after);
@@ -59,8 +60,10 @@ impl Machines {
                 self.kept_instances.entry(node.to_owned()).or_default().insert(resource, instances);
                 Vec::new()
             }
-            // A simulated start by hand stands for the services that no guard covers.
-            Effect::Guard(_) => Vec::new(),
+            Effect::Guard(units) => {
+                self.second_copies.configure(node, units);
+                Vec::new()
+            }
             // The world keeps the watches.
             Effect::Watch(_) | Effect::Unwatch { .. } => Vec::new(),
             Effect::Check(_) => vec![(AGENT, Box::new(Event::Checked(messages::inspection::Answer::Passed)))],

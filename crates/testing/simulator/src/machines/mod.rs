@@ -14,6 +14,7 @@ mod power;
 mod programs;
 mod results;
 mod sbd;
+mod second_copies;
 mod services;
 mod trace;
 mod units;
@@ -160,6 +161,8 @@ enum Due {
 pub(crate) enum Signal {
     /// The process or address of a resource is gone.
     Gone { node: String, resource: String },
+    /// These units run although the cluster does not run them there.
+    SecondCopies { node: String, units: BTreeSet<String> },
     /// An agent sets a node attribute; `None` deletes it.
     Attribute { node: String, name: String, value: Option<u32> },
 }
@@ -207,6 +210,7 @@ pub struct Machines {
     pub(crate) lease_reports: BTreeMap<String, model::lease::LeaseReport>,
     /// The content of each node's `watchdogs.xml`.
     saved_watchdogs: BTreeMap<String, Vec<Announcement>>,
+    second_copies: second_copies::SecondCopies,
     /// The time that each node's ruling adds to its fencer's waits.
     pub(crate) verdict_waits: BTreeMap<String, Duration>,
     /// The parts that are late.
@@ -347,7 +351,8 @@ impl Machines {
 
     /// Starts a resource outside cluster control.
     pub fn start_by_hand(&mut self, resource: &str, node: &str) {
-        if self.has_power(node) {
+        if self.has_power(node) && self.role_on(resource, node).is_none() {
+            self.signals.extend(self.second_copies.start(node, resource));
             self.started(self.now, node, resource);
         }
     }

@@ -10,7 +10,11 @@ use messages::attrd::{Body, Message, Update};
 use messages::core::{EffectId, Input, Service};
 use triggers::{PidFile, Target};
 
+/// Stands for the resource in the subscription to second copies.
+const ALL_UNITS: &str = "";
+
 /// An executor's subscription.
+#[derive(Clone, Copy)]
 pub(super) struct Watch {
     place: Place,
     incarnation: u64,
@@ -35,14 +39,20 @@ impl World {
             Effect::Watch(Target::PidFile(PidFile::Path(path))) => {
                 path.trim_start_matches(PID_FOLDER).to_owned()
             }
+            Effect::Guard(_) => ALL_UNITS.to_owned(),
             _ => return,
         };
         let (node, incarnation) =
             (self.name(place.0), self.processes.get(&place).map_or(0, |it| it.incarnation));
         self.watches.insert((node.clone(), resource.clone()), Watch { place, incarnation, effect: id, wrap });
-        if self.physics.role_on(&resource, &node).is_none() {
+        if resource != ALL_UNITS && self.physics.role_on(&resource, &node).is_none() {
             self.physics.signals.push(Signal::Gone { node, resource });
         }
+    }
+
+    fn tell_executor(&mut self, Watch { place, incarnation, effect, wrap }: Watch, event: Event) {
+        let input = Input::Done { effect, event: wrap(Box::new(event)) };
+        self.schedule(IPC_DELAY, Delivery::Input { to: place, incarnation, input });
     }
 
     pub(super) fn deliver_signals(&mut self) {
@@ -50,11 +60,13 @@ impl World {
             match signal {
                 Signal::Gone { node, resource } => {
                     let event = Event::Watch(WatchEvent::Triggered(format!("{resource} is gone").into()));
-                    if let Some(Watch { place, incarnation, effect, wrap }) =
-                        self.watches.remove(&(node, resource))
-                    {
-                        let input = Input::Done { effect, event: wrap(Box::new(event)) };
-                        self.schedule(IPC_DELAY, Delivery::Input { to: place, incarnation, input });
+                    if let Some(watch) = self.watches.remove(&(node, resource)) {
+                        self.tell_executor(watch, event);
+                    }
+                }
+                Signal::SecondCopies { node, units } => {
+                    if let Some(&watch) = self.watches.get(&(node, ALL_UNITS.to_owned())) {
+                        self.tell_executor(watch, Event::SecondCopies(units));
                     }
                 }
                 Signal::Attribute { node, name, value } => {

@@ -58,6 +58,23 @@ fn a_start_by_hand_lasts_until_the_next_probe() {
 }
 
 #[test]
+fn a_second_copy_of_a_unit_is_ended_at_once_and_the_real_one_is_left_alone() {
+    for (topology, node) in [("life", "n2"), ("life,remote", "far1")] {
+        let text = format!(
+            "# A second copy.\nnodes 3\nseed 1\ntopology {topology}\n20 move unit n1\n60 by-hand unit {node}\n200 mend\n"
+        );
+        let record = simulator::watch(&text.parse().unwrap()).record.join("\n");
+        let (_, after) = record.split_once("-- by-hand").unwrap();
+        let (after, _) = after.split_once("-- mend").unwrap();
+        let stopped = format!("Stopped the second copy of unit on {node}");
+        let line = after.lines().find(|line| line.contains(&stopped)).expect(node);
+        assert!(line.trim_start().starts_with("60."), "{line}");
+        assert_eq!(after.matches("second copy of unit").count(), 1, "{node}");
+        assert!(!after.contains("execution of"), "{node}");
+    }
+}
+
+#[test]
 fn a_paused_watchdog_lasts_until_sbd_runs_again() {
     runs_twice_for_a_while(include_str!("broken_premises/paused-watchdog.scenario"), "pause");
 }

@@ -94,11 +94,11 @@ impl Controld {
     pub(super) fn event(&mut self, service: Service, message: &Element) {
         match service {
             Service::Based => self.cib_message(message),
-            Service::Execd => {
-                if let Some(Notify::Executed(result)) = Notify::from_xml(message) {
-                    self.cx.operations().operation_ended(*result);
-                }
-            }
+            Service::Execd => match Notify::from_xml(message) {
+                Some(Notify::Executed(result)) => self.cx.operations().operation_ended(*result),
+                Some(Notify::SecondCopies(units)) => self.cx.operations().second_copies_changed(&units),
+                Some(Notify::Handled { .. } | Notify::NewClient) | None => {}
+            },
             Service::Fenced => self.fencer_event(message),
             Service::Schedulerd => self.scheduler_answer(message),
             Service::Attrd | Service::Pacemakerd | Service::Controld => {}

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Repeats the probes of parked nodes, so that a service which is started there at boot or by hand is noticed (rule P2).
+//! Repeats the probes of parked nodes, so that a service which is started there at boot or by hand is noticed (rule P2). The
+//! request to end a second copy of a unit is such a probe with a mark (rule T21).
 //!
 //! They are part of no transition: one of them is known to fail, and may hang, which must not delay a recovery.
 

@@ -1,24 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Finds the systemd units that only the cluster may start (rule T21).
 
+use messages::execd::is_unit_class;
 use model::options::meta;
 use scheduler::{Cluster, Resource, Variant};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// The elements whose removal or change can remove or change a primitive.
 const HOLDERS: [&str; 8] =
     ["configuration", "resources", "bundle", "clone", "master", "group", "primitive", "template"];
 
-/// The executor finds out whether an agent of the class `service` is a unit.
-fn may_be_unit(class: &str) -> bool {
-    class.eq_ignore_ascii_case("systemd") || class.eq_ignore_ascii_case("service")
-}
-
 /// Whether a part of the CIB, or a change of it, defines a unit.
 pub(super) fn has_units(element: &Element) -> bool {
     let mut definitions = element.descendants().filter(|it| matches!(it.name(), "primitive" | "template"));
-    definitions.any(|it| it.attr("class").is_some_and(may_be_unit))
+    definitions.any(|it| it.attr("class").is_some_and(is_unit_class))
 }
 
 /// Whether a `<change>` may add a use of a template, or remove or alter a resource.
@@ -31,19 +27,26 @@ pub(super) fn alters_resources(change: &Element) -> bool {
 }
 
 /// Returns the units of which every resource is managed, and is meant to run once. A clone's unit, such as a time or storage daemon,
-/// does no harm on a further node, and the node may need it before the cluster starts.
-pub(super) fn of(cluster: &Cluster) -> BTreeSet<String> {
-    let (mut guarded, mut exempt) = (BTreeSet::new(), BTreeSet::new());
+/// does no harm on a further node, and the node may need it before the cluster starts. Each has the ID of one of its resources.
+pub(super) fn of(cluster: &Cluster) -> BTreeMap<String, String> {
+    let (mut guarded, mut exempt) = (BTreeMap::new(), BTreeSet::new());
     for resource in &cluster.resources {
-        let Some(agent) = resource.agent.as_ref().filter(|agent| may_be_unit(&agent.class)) else { continue };
+        let Some(agent) = resource.agent.as_ref().filter(|agent| is_unit_class(&agent.class)) else {
+            continue;
+        };
         let is_guarded = resource.state.managed
             && meta::REFUSE_MANUAL_START.get(&resource.meta)
             && !has_copies(cluster, resource);
         // Only with its suffix does a template stand for its instance `pacemaker`.
         let unit = agent.name.strip_suffix(".service").filter(|it| !it.ends_with('@')).unwrap_or(&agent.name);
-        if is_guarded { &mut guarded } else { &mut exempt }.insert(unit.to_owned());
+        if is_guarded {
+            guarded.insert(unit.to_owned(), resource.id.to_string());
+        } else {
+            exempt.insert(unit);
+        }
     }
-    &guarded - &exempt
+    guarded.retain(|unit, _| !exempt.contains(unit.as_str()));
+    guarded
 }
 
 fn has_copies(cluster: &Cluster, resource: &Resource) -> bool {

@@ -21,6 +21,7 @@ mod reassert;
 mod release;
 mod requests;
 mod run;
+mod second_copies;
 mod site;
 mod watch_config;
 mod watch_policy;
@@ -145,6 +146,8 @@ pub(super) struct Executor {
     /// Results since this node sent its history to the DC, which may yet overwrite them; `None` once that is written.
     since_history: Option<Vec<OpResult>>,
     watch_support: WatchSupport,
+    /// The resources of the executor's last report of second copies (rule T21).
+    second_copies: std::collections::BTreeSet<String>,
     /// The executor knows what its resources run with (rule T16). Pacemaker's does not.
     keeps_instances: bool,
     releases: release::Releases,

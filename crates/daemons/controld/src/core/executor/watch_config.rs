@@ -32,7 +32,8 @@ pub(super) struct WatchConfig {
     overrides: BTreeMap<String, WatchOverride>,
     supervised: BTreeMap<String, Supervision>,
     has_units: bool,
-    guarded: BTreeSet<String>,
+    /// A resource's ID for each guarded unit.
+    guarded: BTreeMap<String, String>,
     /// IDs of the `<nvpair>` elements for which [`is_override`] holds.
     override_ids: BTreeSet<String>,
     /// The time after which a rule may change the result.
@@ -96,6 +97,10 @@ impl WatchConfig {
         !self.has_unmanaged && !self.is_in_maintenance(site)
     }
 
+    pub fn resource_of(&self, unit: &str) -> Option<&str> {
+        self.guarded.get(unit).map(String::as_str)
+    }
+
     pub fn policy_for(&self, site: &Site) -> WatchPolicy {
         if self.is_in_maintenance(site) {
             return WatchPolicy::default();
@@ -104,7 +109,7 @@ impl WatchConfig {
             enabled: true,
             overrides: self.overrides.clone(),
             supervised: self.supervised.clone(),
-            guarded: self.guarded.clone(),
+            guarded: self.guarded.keys().cloned().collect(),
         }
     }
 

@@ -50,6 +50,9 @@ impl Connections<'_> {
                     self.operations().at_remote(name, |remote| remote.remote_operation_ended(*result));
                 }
             }
+            Some(Notify::SecondCopies(units)) => {
+                self.operations().at_remote(name, |remote| remote.second_copies_changed(&units));
+            }
             Some(Notify::NewClient) => self.another_controller(name),
             Some(Notify::Handled { .. }) | None => {}
         }

@@ -14,6 +14,7 @@ use crate::{
 };
 use model::Role;
 use model::status::UNPROBED_META;
+use model::unit::{END_COPY_ACTION, SECOND_COPIES_ATTRIBUTE};
 
 handler! {
     struct Prober { cluster: &, status: &mut, placement: &mut, actions: &mut, cache: &mut, report: &mut }
@@ -55,6 +56,28 @@ impl Prober<'_> {
             let state = self.status.node(node);
             if self.is_parked(node) && state.online && !state.unclean && !state.discovery_disabled {
                 self.probe_all(&self.placement.top.clone(), node);
+            }
+        }
+        self.cluster.node_ids().for_each(|node| self.end_second_copies(node));
+    }
+
+    /// Has a node end the copies of units that it has reported, by lookouts with a mark (rule T21). A stop would reach the resources
+    /// that depend on the real copy.
+    fn end_second_copies(&mut self, node: NodeId) {
+        let (cluster, state) = (self.cluster, self.status.node(node));
+        let Some(reported) = cluster.node(node).attributes.get(SECOND_COPIES_ATTRIBUTE) else { return };
+        if !state.online || state.unclean || state.maintenance {
+            return;
+        }
+        for id in reported.split(' ').filter_map(|name| cluster.resource_named(name)) {
+            let state = self.status.resource(id);
+            // Otherwise a probe is due, or has found the copy.
+            if state.managed && state.known_on.contains(&node) && !state.active_on.contains(&node) {
+                let action = self.factory().resource_action(id, &Task::Monitor, 0, Some(node), false);
+                self.actions[action].optional = false;
+                for mark in [LOOKOUT_META, END_COPY_ACTION] {
+                    self.actions[action].meta.insert(mark, "true");
+                }
             }
         }
     }

@@ -10,6 +10,7 @@ use super::Executor;
 use super::watch_config::WatchConfig;
 use messages::execd::WatchPolicy;
 use model::Instant;
+use std::collections::BTreeSet;
 
 /// The source of all executors' policies.
 #[derive(Clone, Debug, Default)]
@@ -25,6 +26,11 @@ pub(in crate::core) struct WatchPolicies {
 impl WatchPolicies {
     pub fn next_timeout(&self) -> Option<Instant> {
         self.deadline
+    }
+
+    /// Returns a resource for each of these units that is guarded.
+    pub fn resources_of(&self, units: &BTreeSet<String>) -> BTreeSet<String> {
+        units.iter().filter_map(|unit| self.config.as_ref()?.resource_of(unit)).map(str::to_owned).collect()
     }
 
     /// Whether the configuration is known, and leaves nothing on this executor's node to an administrator.
