@@ -33,10 +33,8 @@ pub const OPT_NOTIFY_CHANGES_ONLY: u32 = 4;
 
 const OP_SECOND_COPIES: &str = "systole_second_copies";
 
-/// The time from the success of a unit's start to its check: the longest that Pacemaker waits (rule T17).
-pub const START_CHECK_DELAY: std::time::Duration = std::time::Duration::from_secs(2);
-/// The parameter of a unit's start with the milliseconds by which Pacemaker would have begun it later (rule T17).
-pub const HEAD_START_PARAMETER: &str = "CRM_meta_systole_head_start_ms";
+/// The parameter by which the DC says that no other resource needs a unit to be ready after its start (rule T9).
+pub const UNAWAITED_PARAMETER: &str = "CRM_meta_systole_unawaited";
 
 /// An agent's parameters, sorted by name.
 pub type Parameters = BTreeMap<String, String>;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A resource's check, which asks the service as a client would, and its tolerance of failures (rules T19 and T20).
+//! A resource's check, which asks the service as a client would, and its tolerance of failures (rule T9).
 
 use crate::Interval;
 use crate::options::{Key, Source, meta};

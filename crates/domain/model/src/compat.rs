@@ -132,6 +132,11 @@ impl CompatLevel {
         self < Self::V3_0_0
     }
 
+    /// The start of a systemd unit takes up to 2 s longer than its job, so the resources after it find it ready.
+    pub fn waits_after_units(self) -> bool {
+        self < Self::V3_0_1
+    }
+
     /// `node_state` has timestamps in `in_ccm` and `crmd`, not words.
     pub fn has_state_timestamps(self) -> bool {
         self.0 >= FeatureSet::new(3, 18, 0)

@@ -53,7 +53,7 @@ pub const PARAMETERS_LOST_META: &str = "systole_parameters_lost";
 /// The exit reason of such a stop, if the executor does not know them either.
 pub const PARAMETERS_LOST_REASON: &str = "Deleted while active, and its parameters are lost";
 
-/// The attribute of a recurring monitor's record that has the record's call ID while the resource keeps failing (rule T18). An
+/// The attribute of a recurring monitor's record that has the record's call ID while the resource keeps failing (rule T9). An
 /// update removes no attribute, so any other value is left over.
 pub const FAILING: &str = "systole-failing";
 
@@ -61,7 +61,7 @@ pub const FAILING: &str = "systole-failing";
 pub const FAILING_PARAMETER: &str = "CRM_meta_systole_failing";
 
 /// The attribute of a recurring monitor's record that has the record's call ID, a space and a reason, while the executor withholds a
-/// failure of the monitor or of the check (rule T20). Any other value is left over.
+/// failure of the monitor or of the check (rule T9). Any other value is left over.
 pub const DOUBT: &str = "systole-doubt";
 
 /// The parameter of an executor's result that the controller records as [`DOUBT`]. No digest covers it.

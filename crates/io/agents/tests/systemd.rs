@@ -240,7 +240,7 @@ async fn what_goes_wrong_is_told() {
     assert_eq!(std::fs::read_dir(lab.systemd.settings()).unwrap().count(), 0);
     assert_eq!(lab.unit("masked", "start").await, error("systemd unit masked.service is masked"));
     let job = "systemd start job for broken.service failed with result 'failed' (exit-code)";
-    // The executor repeats only such a failure after a head start (rule T17).
+    // The executor repeats only such a failure after a head start (rule T9).
     let own_failure = |reason| verdict(OcfCode::UNKNOWN_ERROR, ExecStatus::Done, reason);
     assert_eq!(lab.unit("broken", "start").await, own_failure(job));
     let failed = verdict(OcfCode::NOT_RUNNING, ExecStatus::Done, "failed (exit-code)");
@@ -336,4 +336,24 @@ async fn without_systemd_nothing_is_there() {
         reason.starts_with("Unable to stop systemd unit web.service: No D-Bus connection at "),
         "{reason}"
     );
+}
+
+#[tokio::test]
+async fn a_start_settles_unless_the_unit_tells_when_it_is_ready() {
+    let Some(lab) = Lab::new().await else { return };
+    let parameters = BTreeMap::from([(model::unit::SETTLE_PARAMETER.to_owned(), "true".to_owned())]);
+    let surroundings = AgentEnvironment::with(Vec::new());
+    let start = async |agent| {
+        let (provider, resource, action) = ("", "r", "start");
+        let call = Call { provider, agent, resource, action, parameters: &parameters, timeout_ms: 60_000 };
+        Standard::Systemd.run(&lab.finder, &surroundings, &call, std::future::pending()).await.verdict
+    };
+    let began = std::time::Instant::now();
+    let mut simple = std::pin::pin!(start("plain"));
+    tokio::select! {
+        verdict = start("good") => assert_eq!(verdict, ok()),
+        _ = &mut simple => panic!("the notifying service has waited too"),
+    }
+    assert_eq!(simple.await, ok());
+    assert!(began.elapsed() >= model::unit::SETTLING_TIME);
 }

@@ -11,9 +11,7 @@ impl Executor {
         if timers != self.timers.len() {
             return Err(format!("{} timers are set for {timers} operations", self.timers.len()));
         }
-        self.check_watches()?;
-        self.check_follow_ups()?;
-        self.checks.check_state()?;
+        self.supervisors.check_invariants(&self.ops)?;
         self.resources.iter().try_for_each(|(id, resource)| self.check_resource(id, resource))
     }
 

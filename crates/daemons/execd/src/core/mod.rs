@@ -4,32 +4,25 @@
 //! [`Executor`] handles client requests and holds the registered resources. `operation` has an operation's states,
 //! `queue` their order, and `occupied` the running agents. `instances` has what each resource runs with, and `course` the
 //! calls that an operation needs for that. `fencing` handles class stonith, and `alerts` the alert
-//! agents. `watches` runs monitors early after events, `follow_up` checks a unit after its start, and `relapses`
-//! recognizes a series of failures. `readiness` and `checks` ask the service itself, at its start and while it runs, and `tolerance`
-//! withholds first failures. [`remoted`] wraps the executor on remote nodes.
+//! agents. Each resource has a `supervisor`, which watches its service beyond those operations, and `supervision` carries out what that
+//! decides. [`remoted`] wraps the executor on remote nodes.
 
 mod alerts;
-mod checks;
 mod course;
 mod fencing;
-mod follow_up;
 mod instances;
 mod invariants;
 mod occupied;
 mod operation;
 mod output;
 mod queue;
-mod readiness;
-mod relapses;
 mod remote_sbd;
 pub mod remoted;
-mod tolerance;
-mod watches;
+mod supervision;
+mod supervisor;
 
 use alerts::{Alerts, ShutdownPhase};
-use checks::Checks;
 use fencing::Fencer;
-use follow_up::FollowUps;
 pub use instances::Instances;
 use messages::core::{ClientId, Core, EffectId, Input, Level, Output, Service};
 use messages::execd::{
@@ -41,12 +34,12 @@ use messages::inspection::Answer as CheckAnswer;
 use model::{ExecStatus, ExitCode, Instant, LegacyRc, Now, OcfCode, WallTime};
 use occupied::Occupant;
 use operation::{Op, OpNumber};
-use relapses::Relapses;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
+use supervision::Supervisors;
+use supervisor::Signal;
+pub use supervisor::WatchEvent;
 use triggers::Target;
-pub use watches::WatchEvent;
-use watches::Watches;
 use xml::Element;
 
 /// `-EINPROGRESS`: the unregistered resource still has a running operation.
@@ -187,9 +180,6 @@ struct Resource {
     active: Option<OpNumber>,
     /// All recurring operations, whether running, queued or between runs.
     recurring: Vec<OpNumber>,
-    /// A recurring monitor has failed, and none has succeeded for a whole interval since (rule T9).
-    has_failed: bool,
-    relapses: Relapses,
     /// For class stonith: whether the device is registered, as a probe would find it.
     device: fencing::DeviceState,
 }
@@ -216,9 +206,11 @@ pub struct Executor {
     last_call: i32,
     fencer: Fencer,
     alerts: Alerts,
-    watches: Watches,
-    follow_ups: FollowUps,
-    checks: Checks,
+    /// Whether the shell implements [`Effect::Watch`].
+    has_watches: bool,
+    /// The current policy, and its sender.
+    policy: Option<(ClientId, WatchPolicy)>,
+    supervisors: Supervisors,
     second_copies: BTreeSet<String>,
     outputs: VecDeque<Output<Effect>>,
 }
@@ -241,9 +233,9 @@ impl Executor {
             last_call: 0,
             fencer: Fencer::default(),
             alerts: Alerts::default(),
-            watches: Watches::default(),
-            follow_ups: FollowUps::default(),
-            checks: Checks::default(),
+            has_watches: false,
+            policy: None,
+            supervisors: Supervisors::default(),
             second_copies: BTreeSet::new(),
             outputs: VecDeque::new(),
         };
@@ -256,7 +248,7 @@ impl Executor {
     /// Announces to clients that resources can be watched. The shell must implement [`Effect::Watch`] and [`Effect::Check`].
     #[must_use]
     pub fn with_watches(mut self) -> Executor {
-        self.watches.is_supported = true;
+        self.has_watches = true;
         self
     }
 
@@ -289,7 +281,7 @@ impl Executor {
     }
 
     fn gone(&mut self, client: ClientId, now: Now) {
-        self.drop_watch_policy_of(client, now.instant);
+        self.drop_policy_of(client, now);
         if self.clients.remove(&client).is_some_and(|known| known.has_sent_request) {
             self.end_work_for(Some(client), now);
         }
@@ -298,7 +290,7 @@ impl Executor {
     /// Handles a remote controller's disconnect. Another may have taken over, so recurring operations continue while
     /// any is connected (`lrmd_remote_client_destroy` in Pacemaker's remoted_tls.c).
     fn remote_client_gone(&mut self, client: ClientId, is_last: bool, now: Now) {
-        self.drop_watch_policy_of(client, now.instant);
+        self.drop_policy_of(client, now);
         if self.clients.remove(&client).is_some() && is_last {
             self.end_work_for(None, now);
         }
@@ -308,8 +300,8 @@ impl Executor {
     /// Cancels the recurring operations and queued activations of a client (`None`: of all), for resources with
     /// `drop_recurring`.
     fn end_work_for(&mut self, client: Option<ClientId>, now: Now) {
-        for resource in self.follow_ups.resources(client) {
-            self.end_follow_up(&resource, now);
+        for resource in self.supervisors.on_probation(client) {
+            self.supervise(&resource, Signal::TakenOver, now);
         }
         let resources: Vec<String> = self
             .resources
@@ -404,7 +396,7 @@ impl Executor {
                 let uptime_s = now.instant.since(self.started).as_secs();
                 let body = ReplyBody::Registered { client_id: id.to_owned(), uptime_s };
                 let mut answer = Answer::reply(Reply { rc: 0, call_id, body });
-                answer.xml.set_attr_opt(WatchPolicy::NAME, self.watches.is_supported.then_some(1));
+                answer.xml.set_attr_opt(WatchPolicy::NAME, self.has_watches.then_some(1));
                 answer.xml.set_attr(KEEPS_INSTANCES, 1);
                 let is_privileged = self.clients.get(&client).is_some_and(|it| it.privileged);
                 for (resource, _) in self.instances.iter().filter(|(_, it)| is_privileged && !it.is_empty()) {
@@ -455,17 +447,8 @@ impl Executor {
                 self.send_alert(client, alert.clone());
                 Answer::code(LegacyRc::OK, call_id)
             }
-            Request::Watch(policy) if self.watches.is_supported => {
-                // The administrator has taken the resource over, and may stop it.
-                for resource in self.follow_ups.resources(None) {
-                    if self.watches.is_excluded_by(policy, &resource) {
-                        self.end_follow_up(&resource, now);
-                    }
-                }
-                self.set_watch_policy(Some((client, policy.clone())), now.instant);
-                if !self.second_copies.is_empty() {
-                    self.report_second_copies();
-                }
+            Request::Watch(policy) if self.has_watches => {
+                self.set_policy(client, policy, now);
                 Answer::code(LegacyRc::OK, call_id)
             }
             Request::Watch(_) => Answer::code(LegacyRc::EOPNOTSUPP, call_id),
@@ -491,8 +474,6 @@ impl Executor {
                 queue: VecDeque::new(),
                 active: None,
                 recurring: Vec::new(),
-                has_failed: false,
-                relapses: Relapses::default(),
                 device: self.fencer.state_of(id, agent),
             },
         );
@@ -588,9 +569,17 @@ impl Core for Executor {
             }
             Input::ServiceEvent { service: Service::Fenced, message } => self.fencer_event(&message, now),
             Input::Done { effect, event: Event::Watch(event) } => {
-                self.watch_ended(effect, event, now.instant)
+                if let Some(id) = self.supervisors.awaiting(effect) {
+                    self.supervise(&id, Signal::Event(effect, event), now);
+                }
             }
-            Input::Done { effect, event: Event::Checked(answer) } => self.check_answered(effect, answer, now),
+            Input::Done { effect, event: Event::Checked(answer) } => {
+                if let Some(id) = self.supervisors.awaiting(effect) {
+                    self.supervise(&id, Signal::Checked(effect, answer), now);
+                } else if let Some((id, ..)) = self.vacate(effect) {
+                    self.supervise(&id, Signal::Tried(answer), now);
+                }
+            }
             Input::Done { event: Event::SecondCopies(units), .. } => {
                 self.second_copies = units;
                 self.report_second_copies();
@@ -611,9 +600,8 @@ impl Core for Executor {
             | Input::ClusterLost => {}
         }
         self.fire_timers(now);
-        self.begin_checks(now);
+        self.wake_supervisors(now);
         self.run_queues(now);
-        self.ask_due_checks(now.instant);
     }
 
     fn check_invariants(&self) -> Result<(), String> {
@@ -628,10 +616,7 @@ impl Core for Executor {
         match self.alerts.end {
             ShutdownPhase::NotRequested => {
                 let first = self.timers.first().map(|(at, _)| *at);
-                [first, self.follow_ups.next_timeout(), self.checks.next_timeout()]
-                    .into_iter()
-                    .flatten()
-                    .min()
+                first.into_iter().chain(self.supervisors.next_timeout()).min()
             }
             ShutdownPhase::Draining(end) => Some(end),
             ShutdownPhase::Complete => None,

@@ -6,7 +6,7 @@
 use super::course::{Course, Next};
 use super::instances::Definition;
 use super::operation::{Ended, Op, OpNumber, State};
-use super::readiness::Readiness;
+use super::supervisor::Signal;
 use super::{Effect, Event, Executor, Instances, Orphan};
 use messages::core::{EffectId, Level, Output};
 use messages::execd::{Agent, Exec};
@@ -29,7 +29,8 @@ pub(super) struct Occupant {
 #[derive(Debug)]
 pub(super) enum Task {
     Course(Box<Course>),
-    Readiness(Box<Readiness>),
+    /// The supervisor withholds the result.
+    Readiness,
 }
 
 impl Executor {
@@ -66,7 +67,7 @@ impl Executor {
     pub(super) fn release_instances(&mut self, resource: &str) {
         if !self.resources.contains_key(resource) && !self.occupied.contains_key(resource) {
             self.with_instances_of(resource, std::mem::take);
-            self.checks.forget(resource);
+            self.supervisors.release(resource);
         }
     }
 
@@ -91,7 +92,7 @@ impl Executor {
     /// Begins the next call of an execution, or finishes it.
     pub(super) fn proceed(&mut self, number: OpNumber, resource: &str, mut course: Course, now: Now) {
         match self.with_instances_of(resource, |instances| course.next(instances)) {
-            Next::Report(ended) => self.finish_when_ready(number, ended, now),
+            Next::Report(ended) => self.supervise(resource, Signal::Completed(number, ended), now),
             _ if self.ops.get(&number).is_none_or(|op| op.cancelled) => {
                 self.finish(number, Ended::cancelled(None), now);
             }
@@ -172,9 +173,7 @@ impl Executor {
                         self.with_instances_of(&resource, |instances| course.advance(ended, instances));
                         self.proceed(number, &resource, *course, now);
                     }
-                    Task::Readiness(readiness) => {
-                        self.readiness_monitored(&resource, number, readiness, &ended, now)
-                    }
+                    Task::Readiness => self.supervise(&resource, Signal::Monitored(ended), now),
                 }
             }
             Event::Stuck { pid, status, reason } => {

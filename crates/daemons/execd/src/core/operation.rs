@@ -2,7 +2,6 @@
 //! An operation's request, state and result.
 
 use super::milliseconds;
-use super::tolerance::Streak;
 use messages::core::{ClientId, EffectId};
 use messages::execd::{
     Exec, OPT_NOTIFY_CHANGES_ONLY, OPT_NOTIFY_ORIGIN_ONLY, OpResult, ParameterLists, Parameters,
@@ -111,7 +110,7 @@ impl Ended {
     }
 }
 
-/// The mark of a series of failures in a monitor's results (rule T18).
+/// The mark of a series of failures in a monitor's results (rule T9).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Mark {
     Never,
@@ -144,12 +143,8 @@ pub(super) struct Op {
     pub timer: Option<Instant>,
     /// The arrival and the age of the event that has advanced a monitor, until a run has begun after it.
     pub trigger: Option<(Instant, std::time::Duration)>,
-    /// An event has come since the last run, and has not advanced the monitor (rule T9).
-    pub has_unheeded_event: bool,
-    /// Whether this is the executor's own check or repetition of a start, whose result no client gets (rule T17).
+    /// Whether this is the executor's own monitor after a start, whose result no client gets (rule T9).
     pub is_check: bool,
-    /// A monitor's failed runs in a row.
-    pub streak: Streak,
     mark: Mark,
     notified_mark: Mark,
     /// The value of [`DOUBT_PARAMETER`]. It is empty after a doubt, because an update of the CIB removes no attribute.
@@ -181,11 +176,9 @@ impl Op {
             cancelled: false,
             timer: None,
             trigger: None,
-            has_unheeded_event: false,
             is_check: false,
             mark: Mark::Never,
             notified_mark: Mark::Never,
-            streak: Streak::default(),
             doubt: None,
             notified_doubt: None,
             notified_details: Details::default(),
@@ -199,15 +192,9 @@ impl Op {
         }
     }
 
-    /// When Pacemaker would have begun this start, if the DC has said that that is later.
-    pub fn end_of_head_start(&self) -> Option<Instant> {
-        let ms = self.exec.parameters.get(messages::execd::HEAD_START_PARAMETER)?.parse::<u16>().ok()?;
-        Some(self.queued_at + std::time::Duration::from_millis(ms.into()))
-    }
-
-    /// Returns the executor's own operation for this start: the `monitor` that checks it, or the `start` that repeats it.
-    pub fn check(&self, action: &str, now: Now) -> Op {
-        let (action, interval) = (action.to_owned(), Interval::default());
+    /// Returns the executor's own monitor of what this start has started.
+    pub fn own_monitor(&self, now: Now) -> Op {
+        let (action, interval) = ("monitor".to_owned(), Interval::default());
         let exec = Exec { action, interval, start_delay_ms: 0, ..self.exec.clone() };
         Op { is_check: true, ..Op::new(exec, self.client, self.options, self.call_id, now) }
     }

@@ -2,12 +2,13 @@
 //! The operation queues. Each resource runs one operation at a time, in order of arrival.
 
 use super::course::{Course, has_lost_parameters};
-use super::follow_up::supersedes_start;
 use super::operation::{Ended, Op, OpNumber, State};
+use super::supervisor::{Signal, must_settle, supersedes_start};
 use super::{Effect, Executor, Resource};
 use messages::core::{ClientId, Level, Output};
-use messages::execd::{Exec, Notify, OpResult};
+use messages::execd::{Exec, Notify, OpResult, WatchPolicy};
 use model::status::brings_up;
+use model::unit::SETTLE_PARAMETER;
 use model::{ExecStatus, Interval, LegacyRc, Now, OcfCode};
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ impl Executor {
             return;
         }
         if supersedes_start(&exec) {
-            self.end_follow_up(&exec.resource, now);
+            self.supervise(&exec.resource, Signal::TakenOver, now);
         }
         // A monitor would find the resource stopped, and report a failure.
         if exec.action == "stop" {
@@ -35,6 +36,15 @@ impl Executor {
             if recurs {
                 resource.recurring.push(number);
             }
+        }
+    }
+
+    /// Queues an operation of the executor's own. It goes first, because a monitor with a start delay blocks the queue.
+    pub(super) fn enqueue_first(&mut self, number: OpNumber, op: Op) {
+        if let Some(resource) = self.resources.get_mut(&op.exec.resource) {
+            resource.queue.push_front(number);
+            self.queued.insert(op.exec.resource.clone());
+            self.ops.insert(number, op);
         }
     }
 
@@ -130,7 +140,7 @@ impl Executor {
     fn execute(&mut self, number: OpNumber, now: Now) {
         let Some(op) = self.ops.get_mut(&number) else { return };
         op.begins(now);
-        let exec = op.exec.clone();
+        let mut exec = op.exec.clone();
         let call_id = op.call_id;
         let level = if exec.action == "monitor" { Level::Debug } else { Level::Info };
         self.log(
@@ -145,6 +155,11 @@ impl Executor {
         if self.cede_definitions(&exec, &agent) || has_lost_parameters(&exec) && self.has_ended(&resource) {
             return self.finish(number, Ended::new(OcfCode::OK, ExecStatus::Done, None), now);
         }
+        let settings =
+            self.policy.as_ref().and_then(|(_, it)| it.supervised.get(WatchPolicy::key(&resource)));
+        if must_settle(&exec, &agent, settings) {
+            exec.parameters.insert(SETTLE_PARAMETER.to_owned(), "true".to_owned());
+        }
         let course = self.with_instances_of(&resource, |instances| Course::new(exec, agent, instances));
         self.proceed(number, &resource, course, now);
     }
@@ -153,9 +168,6 @@ impl Executor {
     /// requests: a started resource needs no second start, and a failed one needs a stop first. Otherwise they would
     /// run in turn, long after they became obsolete.
     pub(super) fn finish_start(&mut self, number: OpNumber, ended: Ended, now: Now) {
-        if self.repeat_failed_start(number, &ended, now) {
-            return;
-        }
         let op = self.ops.get(&number).filter(|op| op.exec.action == "start" && !op.cancelled);
         let queue = op.and_then(|op| self.resources.get(&op.exec.resource)).map(|resource| &resource.queue);
         let is_equal = |other: &&OpNumber| {
@@ -170,12 +182,15 @@ impl Executor {
         }
     }
 
-    /// Reports an execution's result, and removes the operation unless it recurs.
-    pub(super) fn finish(&mut self, number: OpNumber, mut ended: Ended, now: Now) {
-        if self.judge_start(number, &mut ended, now) {
-            return;
+    /// Passes an execution's result to the supervisor, which decides what is reported.
+    pub(super) fn finish(&mut self, number: OpNumber, ended: Ended, now: Now) {
+        if let Some(id) = self.ops.get(&number).map(|op| op.exec.resource.clone()) {
+            self.supervise(&id, Signal::Ended(number, ended), now);
         }
-        ended = self.weigh(number, ended, now.instant);
+    }
+
+    /// Reports a result, and removes the operation unless it recurs.
+    pub(super) fn conclude(&mut self, number: OpNumber, mut ended: Ended, now: Now) {
         let Some(op) = self.ops.get_mut(&number) else { return };
         if op.cancelled && ended.status != ExecStatus::Cancelled {
             ended = Ended { status: ExecStatus::Cancelled, ..ended };
@@ -196,25 +211,20 @@ impl Executor {
                 resource.recurring.retain(|other| *other != number);
             }
         }
-        if !deleted {
-            self.track_relapses(number, &ended, now.instant);
-        }
         self.report_result(number, &ended, deleted, now);
         if again && !deleted {
             let interval = self.ops.get(&number).map(|op| Duration::from(op.exec.interval));
             let until = now.instant + interval.unwrap_or_default();
             self.set_state(number, State::Waiting { until });
-            self.update_marks(&resource_id);
         } else if let Some(op) = self.ops.remove(&number) {
             if let Some(at) = op.timer {
                 self.timers.remove(&(at, number));
             }
-            if !deleted {
-                self.follow_up(op, &ended, now);
+            if !deleted && op.exec.action == "start" {
+                self.supervise(&resource_id, Signal::Started(Box::new(op), ended), now);
             }
         }
-        self.update_watch(&resource_id, Some(number), now.instant);
-        self.update_check(&resource_id, now.instant);
+        self.supervise(&resource_id, Signal::Reported(number), now);
     }
 
     pub(super) fn report_result(&mut self, number: OpNumber, ended: &Ended, deleted: bool, now: Now) {
@@ -241,7 +251,7 @@ impl Executor {
 
     pub(super) fn cancel(&mut self, resource: &str, action: &str, interval: Interval, now: Now) -> LegacyRc {
         // Monitors are cancelled before a stop, and for maintenance.
-        self.end_follow_up(resource, now);
+        self.supervise(resource, Signal::TakenOver, now);
         let Some(known) = self.resources.get(resource) else { return LegacyRc::ENODEV };
         let is_it = |number: &&OpNumber| {
             self.ops.get(number).is_some_and(|op| op.exec.action == action && op.exec.interval == interval)
@@ -299,8 +309,9 @@ impl Executor {
 
     /// Removes a resource, and cancels its queued and recurring operations. A running non-recurring one may finish.
     pub(super) fn forget(&mut self, id: &str, now: Now) {
-        self.end_follow_up(id, now);
+        self.supervise(id, Signal::TakenOver, now);
         let Some(resource) = self.resources.remove(id) else { return };
+        self.supervise(id, Signal::Unregistered, now);
         let mut numbers: Vec<OpNumber> = resource.queue.into_iter().chain(resource.recurring).collect();
         numbers.sort();
         numbers.dedup();
@@ -311,7 +322,7 @@ impl Executor {
 }
 
 impl Resource {
-    fn owns(&self, number: OpNumber) -> bool {
+    pub(super) fn owns(&self, number: OpNumber) -> bool {
         self.active == Some(number) || self.queue.contains(&number) || self.recurring.contains(&number)
     }
 }

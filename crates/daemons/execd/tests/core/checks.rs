@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Checks, and the tolerance of failures (rules T19 and T20).
+//! Checks, and the tolerance of failures (rule T9).
 
 use crate::world::{ME, World, cancel, op};
 use execd::core::{Event, WatchEvent};

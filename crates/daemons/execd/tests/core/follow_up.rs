@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Starts of units that fail after their success (rule T17), and the marks of resources that keep failing (rule T18).
+//! Starts of units that fail after their success, and the marks of resources that keep failing (rule T9).
 
 use crate::world::{ME, World, cancel, op};
 use execd::core::Event;
 use messages::core::Input;
-use messages::execd::{Command, OPT_NOTIFY_CHANGES_ONLY, ParameterLists, Request, WatchPolicy};
+use messages::execd::{
+    Command, OPT_NOTIFY_CHANGES_ONLY, ParameterLists, Request, UNAWAITED_PARAMETER, WatchPolicy,
+};
 use model::status::FAILING_PARAMETER;
+use model::unit::SETTLE_PARAMETER;
 use model::{ExecStatus, OcfCode};
 
 const DONE: ExecStatus = ExecStatus::Done;
@@ -76,48 +79,23 @@ fn a_first_monitor_that_finds_the_unit_down_is_answered_and_fails_the_start_inst
 }
 
 #[test]
-fn a_start_with_a_head_start_is_repeated_once_at_pacemakers_time() {
-    // The results of the second start and of its check.
-    for (codes, expected) in [
-        (&[OcfCode::OK, OcfCode::OK][..], &[][..]),
-        (&[OcfCode::OK, OcfCode::NOT_RUNNING], &["monitor cancelled", "start 1"]),
-        (&[OcfCode::UNKNOWN_ERROR], &["monitor cancelled", "start 1"]),
-    ] {
-        let mut world = started();
+fn a_start_settles_unless_the_dc_says_that_nothing_awaits_it() {
+    for (class, is_unawaited, settles) in
+        [("systemd", false, true), ("systemd", true, false), ("ocf", false, false)]
+    {
+        let mut world = World::new();
+        world.register("web", class);
         let mut start = op("web", "start", 0);
-        start.parameters.insert(messages::execd::HEAD_START_PARAMETER.into(), "4000".into());
+        start.parameters.extend(is_unawaited.then(|| (UNAWAITED_PARAMETER.into(), "true".into())));
         world.ask(Request::Exec(start));
-        world.end(OcfCode::OK, DONE);
-        world.exec("web", "monitor", 60_000, 0);
-        world.end(OcfCode::NOT_RUNNING, DONE);
-        assert_eq!(results(&mut world), ["start 0", "monitor 0"]);
         world.pass(2000);
-        world.end(OcfCode::NOT_RUNNING, DONE);
-        world.pass(1999);
-        assert!(world.runs.is_empty());
-        for (code, (action, ms)) in codes.iter().zip([("start", 1), ("monitor", 2000)]) {
-            world.pass(ms);
-            assert_eq!(world.end(*code, DONE).action, action);
-        }
-        world.pass(10_000);
-        assert!(world.runs.is_empty());
-        assert_eq!(results(&mut world), expected, "{codes:?}");
-    }
-}
-
-#[test]
-fn a_start_that_fails_within_its_head_start_is_repeated_once() {
-    for second in [OcfCode::OK, OcfCode::UNKNOWN_ERROR] {
-        let mut world = started();
-        let mut start = op("web", "start", 0);
-        start.parameters.insert(messages::execd::HEAD_START_PARAMETER.into(), "2000".into());
-        world.ask(Request::Exec(start));
-        world.end(OcfCode::UNKNOWN_ERROR, DONE);
-        world.pass(1999);
-        assert!(world.runs.is_empty() && results(&mut world).is_empty());
-        world.pass(1);
-        assert_eq!(world.end(second, DONE).action, "start");
-        assert_eq!(results(&mut world), [format!("start {}", second.value())]);
+        assert_eq!(world.end(OcfCode::OK, DONE).parameters.contains_key(SETTLE_PARAMETER), settles);
+        world.pass(2000);
+        assert_eq!(
+            world.runs.len(),
+            usize::from(is_unawaited),
+            "a unit that has settled is not looked at again"
+        );
     }
 }
 

@@ -182,7 +182,7 @@ impl World {
         let told = std::mem::take(&mut self.told).into_iter().filter(|(client, _)| *client == ME);
         told.filter_map(|(_, notify)| match notify {
             Notify::Executed(result) => Some(*result),
-            Notify::Handled { .. } | Notify::NewClient => None,
+            Notify::Handled { .. } | Notify::NewClient | Notify::SecondCopies(_) => None,
         })
         .collect()
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Finds the resources that are started, but keep failing. Their executors mark them (rules T18 and T20).
+//! Finds the resources that are started, but keep failing. Their executors mark them (rule T9).
 
 use super::{Concern, Kind, Subject};
 use crate::failure;

@@ -137,6 +137,24 @@ impl Walk {
         self.graph.options.transition_id
     }
 
+    /// Returns the actions that wait for this one, directly or through pseudo-actions.
+    pub fn successors(&self, id: ActionId) -> Vec<&Action> {
+        let (mut found, mut seen, mut open) = (Vec::new(), BTreeSet::new(), vec![id]);
+        while let Some(id) = open.pop() {
+            let places = self.dependents.get(&id).into_iter().flatten().filter(|place| seen.insert(**place));
+            for action in
+                places.filter_map(|place| self.graph.synapses.get(*place)).flat_map(|it| &it.actions)
+            {
+                if action.identity.kind == crate::ActionKind::Pseudo {
+                    open.push(action.identity.id);
+                } else {
+                    found.push(action);
+                }
+            }
+        }
+        found
+    }
+
     /// An action of the graph.
     pub fn action(&self, id: ActionId) -> Option<&Action> {
         let &(at, nth) = self.places.get(&id)?;

@@ -7,7 +7,7 @@ use super::{Units, drop_in, full_name, is_name};
 use crate::Boxed;
 use crate::Verdict;
 use crate::standard::{Call, CallResult};
-use model::unit::{Activity, END_COPY_ACTION, Presence};
+use model::unit::{Activity, END_COPY_ACTION, Presence, SETTLE_PARAMETER, SETTLING_TIME};
 use model::{ExecStatus, Interval, OcfCode};
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
 /// The time for which a started service is watched for an early exit. systemd often reports a start as soon as the
-/// process exists. The executor finds a later exit without making the start wait (rule T17).
+/// process exists. The executor finds a later exit without making the start wait (rule T9).
 const EARLY_EXIT_WINDOW: Duration = Duration::from_millis(100);
 
 /// The wait for the list of jobs, in the stop of a resource that may not need systemd at all.
@@ -29,6 +29,18 @@ const STOP_RESERVE_MAX: Duration = Duration::from_secs(5);
 fn end_of_wait(timeout_ms: u64) -> Option<Instant> {
     let timeout = Some(Duration::from_millis(timeout_ms)).filter(|it| !it.is_zero())?;
     Instant::now().checked_add(timeout.saturating_sub(STOP_RESERVE_MAX.min(timeout / 4)))
+}
+
+/// Returns the time until which a start that begins now gives its unit to get ready, if the executor asks for that (rule T9).
+fn end_of_settling(call: &Call<'_>) -> Option<Instant> {
+    let half_timeout = Some(Duration::from_millis(call.timeout_ms / 2)).filter(|it| !it.is_zero());
+    let time = half_timeout.map_or(SETTLING_TIME, |half| half.min(SETTLING_TIME));
+    call.parameters.contains_key(SETTLE_PARAMETER).then(|| Instant::now() + time)
+}
+
+/// Whether the start job of a unit with this `Type` ends only when it is ready (systemd.service(5)). Only services have a type.
+fn tells_readiness(kind: &str) -> bool {
+    matches!(kind, "" | "notify" | "notify-reload")
 }
 
 /// Whether a unit's state may be reported (rule T4).
@@ -48,7 +60,7 @@ fn failed(reason: String) -> Verdict {
     Verdict { rc: OcfCode::UNKNOWN_ERROR, status: ExecStatus::Error, reason: Some(reason) }
 }
 
-/// The result of an action in which the unit itself has failed. The executor may repeat a start that is `Done` (rule T17), so that of a
+/// The result of an action in which the unit itself has failed. The executor may repeat a start that is `Done` (rule T9), so that of a
 /// oneshot service, whose command has run, is an `Error`.
 fn unit_failed(action: &str, kind: &str, reason: String) -> Verdict {
     let status = if action == "start" && kind != "oneshot" { ExecStatus::Done } else { ExecStatus::Error };
@@ -98,7 +110,7 @@ impl Units {
             let done = match call.action {
                 "monitor" if call.is_probe() => self.probe(&name).await,
                 "monitor" | "status" => async { self.monitor(&self.bus.unit(&name).await?).await }.await,
-                "start" => self.start(&name).await,
+                "start" => self.start(&name, end_of_settling(call)).await,
                 "stop" => self.stop(&name, end_of_wait(call.timeout_ms)).await,
                 END_COPY_ACTION => self.end_copy(&name, end_of_wait(call.timeout_ms)).await,
                 "restart" => self.restart(&name).await,
@@ -144,7 +156,7 @@ impl Units {
         Ok(if state == "failed" { unit.with_result(verdict).await } else { verdict })
     }
 
-    async fn start(&self, name: &str) -> zbus::Result<Verdict> {
+    async fn start(&self, name: &str, settles_at: Option<Instant>) -> zbus::Result<Verdict> {
         // The cluster decides how often a unit is restarted. This fails for a unit that is not loaded, which has no count.
         let _ = self.bus.reset_failed(name).await;
         let (unit, load_state) = self.load(name).await?;
@@ -161,7 +173,7 @@ impl Units {
             self.adopt(&unit, self.parts_of(&unit).await?);
         }
         self.apply_drop_in(&unit).await;
-        self.job("start", &unit).await
+        self.job("start", &unit, settles_at).await
     }
 
     async fn stop(&self, name: &str, end_of_wait: Option<Instant>) -> zbus::Result<Verdict> {
@@ -235,7 +247,7 @@ impl Units {
     }
 
     async fn stop_unit(&self, unit: &Unit) -> zbus::Result<Verdict> {
-        match self.job("stop", unit).await {
+        match self.job("stop", unit, None).await {
             // systemd refuses to stop an inactive unit whose file has gone, whether or not it has a job (the error "Unit not
             // loaded" in its `src/core/dbus-unit.c`).
             Err(error) if bus::is_unknown_unit(&error) => self.confirm_stop(unit).await,
@@ -245,11 +257,11 @@ impl Units {
 
     async fn restart(&self, name: &str) -> zbus::Result<Verdict> {
         let unit = self.bus.unit(name).await?;
-        self.job("restart", &unit).await
+        self.job("restart", &unit, None).await
     }
 
     /// Runs a systemd job, then checks the unit's state.
-    async fn job(&self, action: &str, unit: &Unit) -> zbus::Result<Verdict> {
+    async fn job(&self, action: &str, unit: &Unit, settles_at: Option<Instant>) -> zbus::Result<Verdict> {
         let name = unit.name();
         let kind = if action == "stop" { String::new() } else { unit.service_type().await };
         let end =
@@ -278,9 +290,12 @@ impl Units {
             return self.confirm_stop(unit).await;
         }
         let mut state = unit.until(is_settled).await?;
-        if state.presence() == Presence::Running && matches!(&*kind, "simple" | "exec" | "idle") {
+        let early_exit =
+            matches!(&*kind, "simple" | "exec" | "idle").then(|| Instant::now() + EARLY_EXIT_WINDOW);
+        let end = early_exit.max(settles_at.filter(|_| !tells_readiness(&kind)));
+        if let Some(end) = end.filter(|_| state.presence() == Presence::Running) {
             let down = unit.until(|presence| presence == Presence::Stopped);
-            if let Ok(down) = tokio::time::timeout(EARLY_EXIT_WINDOW, down).await {
+            if let Ok(down) = timeout_at(end, down).await {
                 state = down?;
             }
         }
@@ -323,7 +338,7 @@ pub fn verdict(action: &str, name: &str, state: &str, kind: &str) -> Verdict {
         ("monitor" | "status", false) => {
             Verdict { rc: OcfCode::NOT_RUNNING, status: ExecStatus::Done, reason: Some(state.to_owned()) }
         }
-        // A oneshot service is inactive after it has succeeded. The reason keeps the executor from checking it (rule T17).
+        // A oneshot service is inactive after it has succeeded. The reason keeps the executor from checking it (rule T9).
         _ if state == "inactive" && kind == "oneshot" => {
             Verdict { reason: Some(format!("systemd unit {name} has run to its end")), ..ok() }
         }

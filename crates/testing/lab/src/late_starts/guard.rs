@@ -48,7 +48,10 @@ pub(super) fn starts_by_hand(testbed: &mut Testbed) -> Result<String> {
     let before = testbed.run(SUCCESSOR, started_at)?;
     testbed.run_within(SETTLE_TIMEOUT, MEMBER, SECOND_COPY).context("during another start")?;
     rest(testbed)?;
-    ensure!(testbed.run(SUCCESSOR, started_at)? == before, "the second copy's end has disturbed the real copy");
+    ensure!(
+        testbed.run(SUCCESSOR, started_at)? == before,
+        "the second copy's end has disturbed the real copy"
+    );
     testbed.run_within(SETTLE_TIMEOUT, SUCCESSOR, delete)?;
     rest(testbed)?;
     for node in [SUCCESSOR, MEMBER, REMOTE] {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Services that die after each start (rules T17 and T18).
+//! Services that die after each start (rule T9).
 
 use crate::cluster::stage::{self, ask, assert_lawful, tail};
 use messages::cib::{Command, option};

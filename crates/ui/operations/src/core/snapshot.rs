@@ -90,7 +90,7 @@ impl Snapshot {
         Snapshot { is_partial: self.is_partial, ..Snapshot::new(edit(&self.raw), cluster) }
     }
 
-    /// Returns the instances of these top-level resources whose executors withhold a failure, each with a sentence (rule T20).
+    /// Returns the instances of these top-level resources whose executors withhold a failure, each with a sentence (rule T9).
     pub fn doubts(&self, roots: &BTreeSet<String>) -> Vec<(Place, String)> {
         let doubt = |place: Place| {
             let reason =

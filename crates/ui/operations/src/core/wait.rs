@@ -7,9 +7,9 @@ use super::runner::Runner;
 use super::snapshot::Snapshot;
 use super::{listed, refusal, replicas, replication};
 use diagnostics::Failure;
-use messages::execd::START_CHECK_DELAY;
 use model::ExitCode;
 use model::flaw::{self, Flaw};
+use model::unit::SETTLING_TIME;
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
@@ -20,8 +20,8 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The monitors that an agent may need before it sets a score. pgsql compares `xlog_check_count` (3) readings first.
 const MONITORS_PER_SCORE: u32 = 5;
-/// The time that a unit has to stay up. Its start can still fail until the executor has looked again (rule T17).
-const UNIT_STEADY: Duration = START_CHECK_DELAY.saturating_add(Duration::from_millis(500));
+/// The time that a unit has to stay up. Its start can still fail until the executor has looked again (rule T9).
+const UNIT_STEADY: Duration = SETTLING_TIME.saturating_add(Duration::from_millis(500));
 /// Added to the resources' timeouts, for scheduling.
 const TIMEOUT_MARGIN: Duration = Duration::from_secs(10);
 

@@ -11,7 +11,6 @@ mod fencing;
 mod fencing_retry;
 mod guest_history;
 mod handover;
-mod head_start;
 mod holds;
 mod join;
 mod lookouts;
@@ -132,7 +131,6 @@ pub(super) struct Dc {
     parking: Parking,
     starvation: Starvation,
     announced: announced::Announced,
-    head_starts: head_start::HeadStarts,
     /// When to run the scheduler for newly gained quorum, unless a transition is aborted before.
     pub quorum_recheck: Option<Instant>,
     /// Action IDs of the external failures in the current CIB diff, which reports each twice.
@@ -162,7 +160,6 @@ impl Dc {
             parking: Parking::default(),
             starvation: Starvation::default(),
             announced: announced::Announced::default(),
-            head_starts: head_start::HeadStarts::default(),
             quorum_recheck: None,
             external_events: BTreeSet::new(),
         }

@@ -315,7 +315,6 @@ impl Dc {
         let has_erased_history = is_expected && &*action.identity.operation == "delete";
         if is_expected {
             self.announced.confirm(action);
-            self.head_starts.confirm(action, cx.io.now.instant);
         }
         if !seen.is_direct {
             self.migrations.supersede(&mut cx.cib(), action);

@@ -14,7 +14,8 @@ use graph::walk::{Ending, Limits, Next, Outcome, Output, Walk};
 use graph::{Action, ActionKind, TransitionGraph};
 use messages::controller::Envelope;
 use messages::core::Level;
-use messages::execd::{Agent, HEAD_START_PARAMETER, OpResult, ParameterLists, Parameters};
+use messages::execd::{Agent, OpResult, ParameterLists, Parameters, UNAWAITED_PARAMETER, is_unit_class};
+use model::status::base_name;
 use model::{ExecStatus, Flaw, Interval, OcfCode, OpKey, TransitionKey, WallTime, flaw};
 use std::sync::Arc;
 
@@ -196,13 +197,12 @@ impl Dc {
             self.confirm(key, Outcome::Done);
             return true;
         }
-        let mut payload = match self.head_starts.send(action, cx.io.now.instant) {
-            Some(time) => {
-                let mut action = action.clone();
-                action.attributes.push((HEAD_START_PARAMETER.into(), time.as_millis().to_string().into()));
-                action.to_xml()
-            }
-            None => action.to_xml(),
+        let mut payload = if self.is_unawaited_unit(cx.view, key, action) {
+            let mut action = action.clone();
+            action.attributes.push((UNAWAITED_PARAMETER.into(), "true".into()));
+            action.to_xml()
+        } else {
+            action.to_xml()
         };
         payload.set_attr("transition-key", key);
         let mut request =
@@ -221,6 +221,22 @@ impl Dc {
             cx.io.send(&request, "execute_rsc_action");
         }
         true
+    }
+
+    /// Whether an action starts a unit on whose time to get ready no other resource can rely (rule T9).
+    fn is_unawaited_unit(&self, view: &View, key: &TransitionKey, action: &Action) -> bool {
+        let Some(unit) = action.resource.as_deref() else { return false };
+        let is_unit_start =
+            action.identity.operation == "start" && unit.class.as_deref().is_some_and(is_unit_class);
+        // The monitors of a clone's instances may wait for each other's starts.
+        let relies = |next: &Action| {
+            next.resource.as_ref().is_some_and(|other| {
+                next.identity.operation == "start" || base_name(&other.id) != base_name(&unit.id)
+            })
+        };
+        let is_awaited = |walk: &Walk| walk.successors(key.action).into_iter().any(relies);
+        is_unit_start
+            && !(view.compat().waits_after_units() && self.transitions.walk(key).is_some_and(is_awaited))
     }
 
     fn run_cluster_action(

@@ -124,7 +124,7 @@ impl ResourceHistory {
         self.last.as_ref().is_some_and(|last| may_run_after(&last.action, last.interval, last.rc))
     }
 
-    /// Whether a monitor's result is its previous one again, with a new mark (rules T18 and T20).
+    /// Whether a monitor's result is its previous one again, with a new mark (rule T9).
     pub fn is_repetition(&self, result: &OpResult) -> bool {
         let outcome = |it: &OpResult| (it.call_id, it.rc, it.status);
         [FAILING_PARAMETER, DOUBT_PARAMETER].iter().any(|mark| result.parameters.contains_key(*mark))
@@ -273,7 +273,7 @@ pub(in crate::core) fn add_operation(
     let action = recorded_action(result);
     let key = OpKey::new(&result.resource, action, result.interval).to_string();
     let (mut status, mut rc) = (result.status, result.rc);
-    // Pacemaker records only the reason of a failure. This one shows that the service has worked on the node (rule T19).
+    // Pacemaker records only the reason of a failure. This one shows that the service has worked on the node (rule T9).
     let mut exit_reason = result.exit_reason.as_deref().filter(|reason| *reason == PASSED_REASON);
     let mut ids = vec![];
     if action == "notify" {
