@@ -21,7 +21,8 @@ fn run(world: &mut World, request: &str, calls: &[(&str, OcfCode)]) -> OpResult 
         let own = call.parameters.iter().filter(|(name, _)| !model::is_meta(name));
         let own: String = own.map(|(name, value)| format!(" {name}={value}")).collect();
         assert_eq!(format!("{} {}:{}{own}", call.action, call.agent.class, call.agent.kind), *expected);
-        assert!(!call.parameters.keys().any(|name| name.contains("systole")), "{call:?}");
+        let is_internal = |name: &String| name.contains("systole") && name != model::unit::SETTLE_PARAMETER;
+        assert!(!call.parameters.keys().any(is_internal), "{call:?}");
     }
     assert_eq!(world.runs, []);
     let [result] = world.results().try_into().unwrap();
