@@ -10,14 +10,14 @@ use tokio::time::{Instant, sleep};
 
 const INSPECT_TIMEOUT_MS: u64 = 10_000;
 
-/// The interval at which a container is inspected while it may be restarting.
+/// The first interval at which a container is inspected while it may be restarting.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The time in which a container may return after any exit. The engines' `restart` kills a process that ignores
 /// SIGTERM, so an exit code does not prove a crash.
 const KILL_GRACE: Duration = Duration::from_secs(1);
 
-/// The exit codes after a request to stop: success, and 128 plus SIGTERM.
+/// The exit codes after a request to stop: success, and 128 plus SIGTERM. They are no event.
 const CLEAN_EXIT_CODES: [i32; 2] = [0, 143];
 
 struct Container {
@@ -58,11 +58,10 @@ impl Container {
             // An error usually means that the container was removed.
             let (process, exit_code) = self.inspect().await.ok()?;
             let is_clean = CLEAN_EXIT_CODES.contains(&exit_code);
-            let grace = self.sources.restart_grace;
-            if process.is_some() || exited.elapsed() >= if is_clean { grace } else { grace.min(KILL_GRACE) } {
+            if process.is_some() || !is_clean && exited.elapsed() >= KILL_GRACE {
                 return process;
             }
-            sleep(POLL_INTERVAL).await;
+            sleep(crate::pause(exited.elapsed(), POLL_INTERVAL)).await;
         }
     }
 

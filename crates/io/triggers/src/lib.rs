@@ -2,7 +2,7 @@
 //! Kernel and systemd events that show when a resource may have failed.
 //!
 //! [`Target::of`] derives what to watch from a resource's agent and parameters, without I/O. [`Sources::subscribe`]
-//! returns a [`Subscription`] that completes once, when the target is gone. Restarts that are visible as such do not
+//! returns a [`Subscription`] that completes once, when the target is gone. Restarts and clean stops do not
 //! complete it. Whether the resource has failed is for its agent to decide.
 //!
 //! | target | source | module |
@@ -36,8 +36,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
-/// The time in which a service that has stopped cleanly may return without an event. Covers a stop followed by a
-/// start, which is how init scripts, `pg_ctl` and many administrators restart a service.
+/// The time in which a lost target may return without an event, if a remount, a link or a supervisor may bring it back.
 pub const RESTART_GRACE: Duration = Duration::from_secs(5);
 
 /// Limits the concurrent queries of each kind, when many resources subscribe at once. The system bus allows a
@@ -127,6 +126,11 @@ impl Sources {
         });
         task.await.map_err(|error| Unavailable(error.to_string()))?
     }
+}
+
+/// Returns the pause between two looks for a successor. It grows, because a service may stay stopped until its next monitor.
+fn pause(waited: Duration, first: Duration) -> Duration {
+    (waited / 8).clamp(first, RESTART_GRACE)
 }
 
 /// Returns a subscription for an event that has already happened.

@@ -39,7 +39,7 @@ pub(crate) async fn subscribe(sources: Arc<Sources>, directory: String) -> Resul
     Ok(Box::pin(async move {
         loop {
             unmounts.changed().await.map_err(|_| no_table("it is no longer readable"))?;
-            // Like a clean stop, this is deliberate, and may be the first half of a remount.
+            // This may be the first half of a remount. Unlike a clean stop it is an event, since the services now use the folder beneath.
             let age = sources.restart_grace;
             tokio::time::sleep(age).await;
             if !sources.blocking(mount_points).await?.contains(&directory) {

@@ -22,7 +22,7 @@ const CLOCK_MARGIN: Duration = Duration::from_secs(10);
 /// The time for a forked successor to rewrite the file, if the exit status of its parent is unknown.
 const HANDOVER_GRACE: Duration = Duration::from_millis(20);
 
-/// The interval at which the file is read while a successor may appear.
+/// The first interval at which the file is read while a successor may appear.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The content of a pid file.
@@ -54,7 +54,8 @@ pub(crate) async fn subscribe(sources: Arc<Sources>, file: PidFile) -> Result<Su
     }))
 }
 
-/// Waits for the file to name a running process, for as long as the exit of `previous` may be part of a restart.
+/// Waits for the file to name a running process. Only a crash ends that wait: whoever has stopped the daemon, such as a certificate's
+/// renewal, may start it again at any time.
 async fn successor(
     sources: &Sources,
     path: &Path,
@@ -62,11 +63,7 @@ async fn successor(
     exit: Exit,
 ) -> Result<Option<Process>, Unavailable> {
     let exited = Instant::now();
-    let mut grace = match exit {
-        Exit::Clean => sources.restart_grace,
-        Exit::Unknown => HANDOVER_GRACE,
-        Exit::Crash => Duration::ZERO,
-    };
+    let mut is_cleaned_up = false;
     loop {
         let entry = read(sources, path).await?;
         if let Some(entry) = entry
@@ -74,15 +71,19 @@ async fn successor(
         {
             return Ok(Some(process));
         }
-        // The daemon or its supervisor has cleaned up.
-        if entry.is_none_or(|entry| entry.pid != previous) {
-            grace = sources.restart_grace;
-        }
+        is_cleaned_up |= entry.is_none_or(|entry| entry.pid != previous);
+        let grace = match (exit, is_cleaned_up) {
+            (Exit::Clean, _) | (Exit::Unknown, true) => Duration::MAX,
+            (Exit::Unknown, false) => HANDOVER_GRACE,
+            // Its supervisor may start it again.
+            (Exit::Crash, true) => sources.restart_grace,
+            (Exit::Crash, false) => Duration::ZERO,
+        };
         let remaining = grace.saturating_sub(exited.elapsed());
         if remaining.is_zero() {
             return Ok(None);
         }
-        sleep(remaining.min(POLL_INTERVAL)).await;
+        sleep(remaining.min(crate::pause(exited.elapsed(), POLL_INTERVAL))).await;
     }
 }
 

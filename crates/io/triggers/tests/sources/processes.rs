@@ -62,14 +62,14 @@ async fn successors_are_followed_and_a_crash_has_no_grace_period() {
 }
 
 #[tokio::test]
-async fn a_stop_without_a_successor_and_an_unreaped_crash_are_events() {
+async fn a_stop_is_no_event_and_an_unreaped_crash_is_one() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("pid");
     let stopped = Daemon::start(&path);
-    let subscription = watch(&path, Duration::from_millis(100)).await.unwrap();
+    let mut subscription = watch(&path, Duration::ZERO).await.unwrap();
     fs::remove_file(&path).unwrap();
     drop(stopped);
-    assert!(event(subscription).await.ends_with("has exited"));
+    assert_quiet(&mut subscription).await;
     let mut zombie = Daemon::start(&path);
     let subscription = watch(&path, ENDLESS).await.unwrap();
     zombie.0.kill().unwrap();
@@ -132,7 +132,7 @@ async fn a_container_is_followed_through_a_restart() {
         |name: &str| Target::Container { engine: engine.to_str().unwrap().into(), name: name.into() };
     assert!(sources(ENDLESS).subscribe(container("none")).await.is_err());
     let first = Daemon::start(&state);
-    let mut subscription = sources(ENDLESS).subscribe(container("web")).await.unwrap();
+    let mut subscription = sources(Duration::ZERO).subscribe(container("web")).await.unwrap();
     fs::write(&state, "0 143").unwrap();
     drop(first);
     assert_quiet(&mut subscription).await;
