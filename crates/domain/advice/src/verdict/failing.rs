@@ -113,6 +113,14 @@ mod tests {
     }
 
     #[test]
+    fn a_reported_second_copy_is_a_concern() {
+        let cluster = scheduler::unpack(&database("x", ["a=1", "a=1", "#second-copies=power"]), NOW).0;
+        let verdict = Verdict::of(&cluster, &health(&cluster, &[]), Sight::Whole, &Default::default());
+        let found = verdict.concerns().iter().filter(|concern| concern.kind == Kind::SecondCopy);
+        assert_eq!(Vec::from_iter(found.map(|it| &*it.title)), ["power has a second copy on n3"]);
+    }
+
+    #[test]
     fn a_mark_on_a_node_that_the_resource_has_left_is_no_concern() {
         assert_eq!(concerns("power", "stop", &[("monitor_10000", 11, 5, 11)]), [""; 0]);
     }

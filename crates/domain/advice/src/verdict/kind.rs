@@ -71,6 +71,7 @@ kinds! {
     CommitsWait, "commits-wait", Critical;
     ExpiredTicket, "expired-ticket", Critical;
     TwoSites, "two-sites", Critical;
+    SecondCopy, "second-copy", Warning;
     Failing, "failing", Warning;
     Waiting, "waiting", Warning;
     NoDc, "no-dc", Warning;

@@ -11,6 +11,7 @@ use crate::health::tickets::{self, Step, Withheld};
 use crate::health::{Health, ProblemKind, is_disabled, is_stopped, primitives};
 use crate::replicated::{Voters, missing_for_election};
 use model::status::base_name;
+use model::unit::SECOND_COPIES_ATTRIBUTE;
 use scheduler::{Cluster, ResourceId};
 
 pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {
@@ -25,11 +26,28 @@ pub(super) fn concerns(cluster: &Cluster, health: &Health) -> Vec<Concern> {
             found.extend(resource.modes());
             found.extend(resource.ticket(&withheld).filter(|_| health.of_resource(resource.name).is_none()));
             found.extend(resource.parts.iter().filter_map(|&part| failing.concern(part, &subject)));
+            found.extend(resource.parts.iter().flat_map(|&part| second_copies(cluster, part, &subject)));
             found.extend(resource.parts.iter().flat_map(|&part| bans.by_failure(part, &subject)));
             found.extend(resource.parts.iter().filter_map(|&part| resource.connectivity(part)));
         }
     }
     found
+}
+
+/// The copies of a unit that their nodes have reported, and that the DC has yet to end (rule T21).
+fn second_copies(cluster: &Cluster, id: ResourceId, subject: &Subject) -> impl Iterator<Item = Concern> {
+    let name = &cluster.resource(id).id;
+    let nodes = cluster.nodes.iter().filter(move |node| {
+        node.attributes
+            .get(SECOND_COPIES_ATTRIBUTE)
+            .is_some_and(|list| list.split(' ').any(|it| it == &**name))
+    });
+    nodes.map(move |node| {
+        Concern::new(Kind::SecondCopy, subject.clone(), format!("{name} has a second copy on {}", node.name))
+            .with_detail(
+                "the cluster has not started it, and is stopping it; if this lasts, stop the unit there",
+            )
+    })
 }
 
 /// A top-level resource with its primitives.
