@@ -6,7 +6,7 @@
 //! (rule L6). A loss of quorum does not explain the fencing of a node that a running peer saw stop.
 
 use super::{Kind, Violation};
-use crate::fault::{Fault, Part};
+use crate::fault::{Fault, Part, WitnessFault};
 use crate::machines::{Fact, What};
 use crate::topology::{Feature, REMOTE, Topology};
 use crate::workload::{WITH_ATTRIBUTE, WITH_TICKET};
@@ -86,6 +86,8 @@ pub(crate) struct Causes {
     is_revoked: bool,
     /// Until then, the nodes may do without their witness.
     lacks_witness_until: Duration,
+    /// The nodes that cannot reach it.
+    without_witness: BTreeSet<String>,
     /// Nodes whose controller reports quorum.
     quorate: BTreeSet<String>,
     /// Nodes that have not been probed since their boot. A parked node returns to service long after its fault.
@@ -116,6 +118,7 @@ impl Causes {
             maintenance_since: None,
             is_revoked: false,
             lacks_witness_until: PAIRING,
+            without_witness: BTreeSet::new(),
             quorate: BTreeSet::new(),
             unprobed: BTreeSet::new(),
             probed: BTreeSet::new(),
@@ -135,6 +138,13 @@ impl Causes {
             Fault::Mend => self.lacks_witness_until.min(at + PAIRING),
             _ => self.lacks_witness_until,
         };
+        match fault {
+            Fault::Witness(WitnessFault::Away(nodes)) => self.without_witness.extend(nodes.iter().cloned()),
+            Fault::Mend => self.without_witness.clear(),
+            // Such a node loses the split that follows (rule W4), and its lease ends before it has given up its claim.
+            Fault::HangSbd(_) => self.open.outvoted.extend(self.without_witness.iter().cloned()),
+            _ => {}
+        }
         let has_witness = self.topology.has(Feature::Witness);
         let is_duel = self.topology.has(Feature::TwoNode) || has_witness && at < self.lacks_witness_until;
         match fault {
