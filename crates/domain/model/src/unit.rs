@@ -12,7 +12,7 @@ pub const END_COPY_ACTION: &str = "systole_end_copy";
 
 /// The time for which a started unit can still fail its start: the longest that Pacemaker waits (rule T9).
 pub const SETTLING_TIME: std::time::Duration = std::time::Duration::from_secs(2);
-/// The parameter of a start that is to last that long, unless the unit tells when it is ready.
+/// The parameter of a start that is to last that much longer than the job of its service.
 pub const SETTLE_PARAMETER: &str = "CRM_meta_systole_settle";
 
 use crate::{Flaw, flaw};

@@ -172,6 +172,19 @@ async fn a_second_copy_is_reported_and_stopped_only_on_request() {
 }
 
 #[tokio::test]
+async fn a_copy_is_not_stopped_if_that_would_stop_a_resource() {
+    let Some(lab) = packaged().await else { return };
+    let _reports = lab.watch(&["umbrella", "many@1"]).await;
+    assert_eq!(lab.unit("many@1", "start").await, ok());
+    lab.systemd.note_start();
+    lab.set_state("umbrella.service", "active").await;
+    let reason = "the stop of systemd unit umbrella.service would also stop many@1.service";
+    assert_eq!(lab.unit("umbrella", END_COPY_ACTION).await.reason.as_deref(), Some(reason));
+    assert_eq!(lab.unit("many@1", "stop").await, ok());
+    assert_eq!(lab.unit("umbrella", END_COPY_ACTION).await, ok());
+}
+
+#[tokio::test]
 async fn a_copy_from_maintenance_is_left_to_the_probe() {
     let Some(lab) = packaged().await else { return };
     lab.unit("plain", "monitor").await;

@@ -339,21 +339,18 @@ async fn without_systemd_nothing_is_there() {
 }
 
 #[tokio::test]
-async fn a_start_settles_unless_the_unit_tells_when_it_is_ready() {
+async fn a_service_settles_whatever_its_type_but_not_beyond_its_timeout() {
     let Some(lab) = Lab::new().await else { return };
     let parameters = BTreeMap::from([(model::unit::SETTLE_PARAMETER.to_owned(), "true".to_owned())]);
     let surroundings = AgentEnvironment::with(Vec::new());
-    let start = async |agent| {
-        let (provider, resource, action) = ("", "r", "start");
-        let call = Call { provider, agent, resource, action, parameters: &parameters, timeout_ms: 60_000 };
-        Standard::Systemd.run(&lab.finder, &surroundings, &call, std::future::pending()).await.verdict
+    let start = async |agent, timeout_ms| {
+        let (provider, resource, action, began) = ("", "r", "start", std::time::Instant::now());
+        let call = Call { provider, agent, resource, action, parameters: &parameters, timeout_ms };
+        let ended = Standard::Systemd.run(&lab.finder, &surroundings, &call, std::future::pending()).await;
+        assert_eq!(ended.verdict, ok(), "{agent}");
+        began.elapsed()
     };
-    let began = std::time::Instant::now();
-    let mut simple = std::pin::pin!(start("plain"));
-    tokio::select! {
-        verdict = start("good") => assert_eq!(verdict, ok()),
-        _ = &mut simple => panic!("the notifying service has waited too"),
-    }
-    assert_eq!(simple.await, ok());
-    assert!(began.elapsed() >= model::unit::SETTLING_TIME);
+    let (simple, notifying, _) =
+        tokio::join!(start("plain", 60_000), start("good", 60_000), start("many@1", 2_000));
+    assert!(simple.min(notifying) >= model::unit::SETTLING_TIME);
 }

@@ -45,7 +45,7 @@ fn second_copies(cluster: &Cluster, id: ResourceId, subject: &Subject) -> impl I
     nodes.map(move |node| {
         Concern::new(Kind::SecondCopy, subject.clone(), format!("{name} has a second copy on {}", node.name))
             .with_detail(
-                "the cluster has not started it, and is stopping it; if this lasts, stop the unit there",
+                "the cluster has not started it; if this lasts, that node's log says why it has not been stopped",
             )
     })
 }

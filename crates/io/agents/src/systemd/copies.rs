@@ -4,6 +4,7 @@
 
 use super::bus::{self, Unit};
 use super::guard::Permit;
+use super::parts::Parts;
 use super::signals::{UnitSignal, UnitSignals};
 use super::{Units, with_timeout};
 use crate::Boxed;
@@ -22,6 +23,9 @@ const PAUSES: (Duration, Duration) = (Duration::from_secs(2), Duration::from_sec
 
 /// The reverse of the dependencies that start a unit (systemd.unit(5), "Mapping of unit properties to their inverses").
 const NEEDED_BY: [&str; 3] = ["RequiredBy", "WantedBy", "BoundBy"];
+
+/// A unit that began this much before a copy has not started with it. Debian's `postgresql.service` begins only when its servers are up.
+const COMMON_START: Duration = Duration::from_secs(60);
 
 /// A unit that may have started.
 struct Sighting {
@@ -151,6 +155,27 @@ impl Units {
         let unit = self.bus.unit(name).await?;
         let is_new = Duration::from_micros(unit.last_run_us().await?) >= since;
         Ok((is_new && !self.is_needed(unit.get("Id").await?).await?).then_some(unit))
+    }
+
+    /// Returns a running unit that the stop of a copy would take down, although it is the cluster's or ran long before that copy.
+    pub(super) async fn bystander_of(&self, copy: &Unit) -> zbus::Result<Option<String>> {
+        let began = Duration::from_micros(copy.last_run_us().await?);
+        let mut open = Parts::of(copy).await?.stopped_with;
+        let mut seen = BTreeSet::from([copy.get("Id").await?]);
+        while let Some(name) = open.pop() {
+            if !seen.insert(name.clone()) {
+                continue;
+            }
+            let unit = self.bus.unit(&name).await?;
+            if self.bus.state(&name).await?.presence() != Presence::Stopped
+                && (self.guard.is_permitted(&name)
+                    || Duration::from_micros(unit.last_run_us().await?) + COMMON_START < began)
+            {
+                return Ok(Some(name));
+            }
+            open.extend(Parts::of(&unit).await?.stopped_with);
+        }
+        Ok(None)
     }
 
     /// Whether a unit has a permit, or a unit with a permit pulls it in. Its stop would then stop or break that one.

@@ -22,25 +22,33 @@ const EARLY_EXIT_WINDOW: Duration = Duration::from_millis(100);
 /// The wait for the list of jobs, in the stop of a resource that may not need systemd at all.
 const LIST_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The most of a stop's timeout that is kept back from the wait for a trigger's jobs, so that a busy node still reports in time.
-const STOP_RESERVE_MAX: Duration = Duration::from_secs(5);
+/// The most of a timeout that is kept back from a wait that may be cut short, so that a busy node still reports in time.
+const RESERVE_MAX: Duration = Duration::from_secs(5);
 
-/// Returns the time at which a stop that begins now leaves a trigger's jobs to systemd; `None` if it has no timeout.
+/// Returns the time at which an action that begins now ends such a wait, as for a trigger's jobs; `None` if it has no timeout.
 fn end_of_wait(timeout_ms: u64) -> Option<Instant> {
     let timeout = Some(Duration::from_millis(timeout_ms)).filter(|it| !it.is_zero())?;
-    Instant::now().checked_add(timeout.saturating_sub(STOP_RESERVE_MAX.min(timeout / 4)))
+    Instant::now().checked_add(timeout.saturating_sub(RESERVE_MAX.min(timeout / 4)))
 }
 
-/// Returns the time until which a start that begins now gives its unit to get ready, if the executor asks for that (rule T9).
-fn end_of_settling(call: &Call<'_>) -> Option<Instant> {
-    let half_timeout = Some(Duration::from_millis(call.timeout_ms / 2)).filter(|it| !it.is_zero());
-    let time = half_timeout.map_or(SETTLING_TIME, |half| half.min(SETTLING_TIME));
-    call.parameters.contains_key(SETTLE_PARAMETER).then(|| Instant::now() + time)
+/// The time that a start gives its unit to get ready after its job, if the executor asks for that (rule T9). `Type=notify` does not
+/// make that needless: OpenVPN notifies before it has made its tunnel.
+#[derive(Clone, Copy)]
+struct Settling {
+    /// The start's timeout leaves no more time than that.
+    limit: Option<Instant>,
 }
 
-/// Whether the start job of a unit with this `Type` ends only when it is ready (systemd.service(5)). Only services have a type.
-fn tells_readiness(kind: &str) -> bool {
-    matches!(kind, "" | "notify" | "notify-reload")
+impl Settling {
+    fn of(call: &Call<'_>) -> Option<Settling> {
+        call.parameters
+            .contains_key(SETTLE_PARAMETER)
+            .then(|| Settling { limit: end_of_wait(call.timeout_ms) })
+    }
+
+    fn end(self) -> Instant {
+        self.limit.into_iter().fold(Instant::now() + SETTLING_TIME, Instant::min)
+    }
 }
 
 /// Whether a unit's state may be reported (rule T4).
@@ -110,7 +118,7 @@ impl Units {
             let done = match call.action {
                 "monitor" if call.is_probe() => self.probe(&name).await,
                 "monitor" | "status" => async { self.monitor(&self.bus.unit(&name).await?).await }.await,
-                "start" => self.start(&name, end_of_settling(call)).await,
+                "start" => self.start(&name, Settling::of(call)).await,
                 "stop" => self.stop(&name, end_of_wait(call.timeout_ms)).await,
                 END_COPY_ACTION => self.end_copy(&name, end_of_wait(call.timeout_ms)).await,
                 "restart" => self.restart(&name).await,
@@ -156,7 +164,7 @@ impl Units {
         Ok(if state == "failed" { unit.with_result(verdict).await } else { verdict })
     }
 
-    async fn start(&self, name: &str, settles_at: Option<Instant>) -> zbus::Result<Verdict> {
+    async fn start(&self, name: &str, settling: Option<Settling>) -> zbus::Result<Verdict> {
         // The cluster decides how often a unit is restarted. This fails for a unit that is not loaded, which has no count.
         let _ = self.bus.reset_failed(name).await;
         let (unit, load_state) = self.load(name).await?;
@@ -173,7 +181,7 @@ impl Units {
             self.adopt(&unit, self.parts_of(&unit).await?);
         }
         self.apply_drop_in(&unit).await;
-        self.job("start", &unit, settles_at).await
+        self.job("start", &unit, settling).await
     }
 
     async fn stop(&self, name: &str, end_of_wait: Option<Instant>) -> zbus::Result<Verdict> {
@@ -193,6 +201,9 @@ impl Units {
         let Some(unit) = self.second_copy(name).await? else {
             return Ok(failed(format!("systemd unit {name} is no second copy any more")));
         };
+        if let Some(other) = self.bystander_of(&unit).await? {
+            return Ok(failed(format!("the stop of systemd unit {name} would also stop {other}")));
+        }
         let verdict = self.stop_with_jobs(&unit, end_of_wait).await?;
         // Its socket would fail at the unit's start limit. The call fails for a unit that is not loaded, which has no count.
         let _ = self.bus.reset_failed(name).await;
@@ -261,7 +272,7 @@ impl Units {
     }
 
     /// Runs a systemd job, then checks the unit's state.
-    async fn job(&self, action: &str, unit: &Unit, settles_at: Option<Instant>) -> zbus::Result<Verdict> {
+    async fn job(&self, action: &str, unit: &Unit, settling: Option<Settling>) -> zbus::Result<Verdict> {
         let name = unit.name();
         let kind = if action == "stop" { String::new() } else { unit.service_type().await };
         let end =
@@ -292,7 +303,8 @@ impl Units {
         let mut state = unit.until(is_settled).await?;
         let early_exit =
             matches!(&*kind, "simple" | "exec" | "idle").then(|| Instant::now() + EARLY_EXIT_WINDOW);
-        let end = early_exit.max(settles_at.filter(|_| !tells_readiness(&kind)));
+        // Only services have a type. A mount or socket is ready at the end of its job.
+        let end = early_exit.max(settling.filter(|_| !kind.is_empty()).map(Settling::end));
         if let Some(end) = end.filter(|_| state.presence() == Presence::Running) {
             let down = unit.until(|presence| presence == Presence::Stopped);
             if let Ok(down) = timeout_at(end, down).await {

@@ -10,6 +10,8 @@ use super::bus::Unit;
 #[derive(Debug, Default)]
 pub(super) struct Parts {
     pub names: Vec<String>,
+    /// All units that its stop reaches directly.
+    pub stopped_with: Vec<String>,
     pub activators: Vec<String>,
     /// Whether the last start of the unit itself has failed an assertion.
     pub was_refused: bool,
@@ -26,11 +28,13 @@ impl Parts {
         let mut names = [list("RequiredBy"), list("BoundBy")].concat();
         names.retain(|name| !later.contains(name));
         names.extend([list("ConsistsOf"), list("PropagatesStopTo")].concat());
+        let stopped_with =
+            ["RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf", "PropagatesStopTo"].map(list).concat();
         let mut activators = list("TriggeredBy");
         activators.retain(|name| name.ends_with(".socket") || name.ends_with(".path"));
         // The result is also false before the first start.
         let was_tried = value("AssertTimestampMonotonic").and_then(|it| u64::try_from(it).ok()) > Some(0);
         let has_passed = value("AssertResult").and_then(|it| bool::try_from(it).ok()).unwrap_or(true);
-        Ok(Parts { names, activators, was_refused: was_tried && !has_passed })
+        Ok(Parts { names, stopped_with, activators, was_refused: was_tried && !has_passed })
     }
 }

@@ -8,6 +8,7 @@ use crate::topology::{Feature, RENAMED};
 use agents::Verdict;
 use execd::core::{Effect, Event, Orphan, Run};
 use model::known_agents::ARRIVAL_META;
+use model::unit::{SETTLE_PARAMETER, SETTLING_TIME};
 use model::{ExecStatus, Instant, Now, OcfCode, Role};
 use std::time::Duration;
 
@@ -96,6 +97,7 @@ impl Machines {
             .or(self.usual_duration(&run.resource).filter(|_| super::changes_role(&run.action)))
             .filter(|_| run.action != "stop" || !self.has_yet_to_arrive(node, &run.resource))
             .unwrap_or(AGENT);
+        let takes = if run.parameters.contains_key(SETTLE_PARAMETER) { takes + SETTLING_TIME } else { takes };
         let limit = Duration::from_millis(run.timeout_ms);
         if !limit.is_zero() && takes > limit {
             if run.action == "migrate_to" {

@@ -59,7 +59,7 @@ fn a_start_by_hand_lasts_until_the_next_probe() {
 
 #[test]
 fn a_second_copy_of_a_unit_is_ended_at_once_and_the_real_one_is_left_alone() {
-    for (topology, node) in [("life", "n2"), ("life,remote", "far1")] {
+    for (topology, node) in [("life,services", "n2"), ("life,services,remote", "far1")] {
         let text = format!(
             "# A second copy.\nnodes 3\nseed 1\ntopology {topology}\n20 move unit n1\n60 by-hand unit {node}\n200 mend\n"
         );

@@ -3,7 +3,7 @@
 
 use crate::cluster::stage::{self, ask, assert_lawful, tail};
 use messages::cib::{Command, option};
-use model::WallTime;
+use model::{CompatLevel, WallTime};
 use simulator::World;
 use simulator::machines::{Machines, What, boot};
 use simulator::topology::REMOTE;
@@ -22,7 +22,11 @@ fn unit(id: &str, operations: &str) -> String {
 
 /// Returns a cluster in which `web` has run for a while. With a remote node among the resources, that has power.
 fn settled(options: &[(&str, &str)], resources: &str, constraints: &str) -> World {
-    let text = stage::cib(&NODES, options, resources).to_string();
+    settled_with(stage::cib(&NODES, options, resources), resources, constraints)
+}
+
+fn settled_with(cib: Element, resources: &str, constraints: &str) -> World {
+    let text = cib.to_string();
     let text = text.replace("<constraints/>", &format!("<constraints>{constraints}</constraints>"));
     let (cib, has_remote) = (xml::parse(&text).unwrap(), resources.contains("'remote'"));
     let mut machines = Machines::default();
@@ -101,21 +105,26 @@ fn a_group_moves_within_4_s_of_a_start_that_its_unit_outlives_by_up_to_2_s() {
 }
 
 #[test]
-fn a_unit_that_dies_before_those_before_it_are_ready_is_started_again_without_a_failure() {
+fn the_resources_after_a_unit_wait_for_it_at_the_levels_whose_pacemaker_does() {
     let members =
         ["db", "cache", "web"].map(|id| unit(id, &MONITOR.replace("'m'", &format!("'{id}-m'")))).concat();
-    let mut world = settled(&[], &format!("<group id='site'>{members}</group>"), "");
-    let first = host(&world);
-    world.physics.fail("db", None);
-    assert!(world.run_until(70 * SECOND, |world| host(world).is_empty()));
-    assert!(world.run_until(10 * SECOND, |world| !host(world).is_empty()), "{}", tail(&world));
-    world.run_for(SECOND / 2);
-    world.physics.fail("web", None);
-    world.run_for(2 * SECOND);
-    assert_eq!(host(&world), "", "Pacemaker would give the two before it 4 s");
-    world.run_for(70 * SECOND);
-    assert_eq!((host(&world), fail_counts(&mut world)), (first, Vec::new()), "{}", tail(&world));
-    assert_lawful(&world);
+    let group = format!("<group id='site'>{members}</group>");
+    for (level, seconds) in [(CompatLevel::V3_0_0, 4), (CompatLevel::V3_0_1, 0)] {
+        let cib =
+            stage::cib(&NODES, &[], &group).with_attr("crm_feature_set", level.feature_set().to_string());
+        let mut world = settled_with(cib, &group, "");
+        world.physics.fail("db", None);
+        assert!(world.run_until(70 * SECOND, |world| host(world).is_empty()));
+        let is_back = |world: &mut World| !host(world).is_empty();
+        assert!(seconds == 0 || !world.run_until(seconds * SECOND, is_back), "{}", tail(&world));
+        assert!(world.run_until(SECOND, is_back), "{}", tail(&world));
+        // Nothing follows the last, so it does not settle, and is on probation.
+        world.run_for(SECOND / 2);
+        world.physics.fail("web", None);
+        world.run_for(SECOND);
+        assert_eq!(fail_counts(&mut world), ["start_0=INFINITY"], "{}", tail(&world));
+        assert_lawful(&world);
+    }
 }
 
 #[test]
