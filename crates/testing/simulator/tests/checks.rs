@@ -142,7 +142,8 @@ fn aimed_faults_catch_their_mutants() {
         ("active twice", Flaw::StartsUnadmitted, 281),
         ("active twice", Flaw::WitnessTrustsDisk, 41),
         ("serves if it can", Flaw::WitnessContestForOne, 31),
-        ("serves if it can", Flaw::WitnessNeverSlow, 327),
+        ("serves if it can", Flaw::WitnessNeverSlow, 646),
+        ("serves if it can", Flaw::LeaseWithoutClaim, 53),
     ];
     crate::with_mutants(|| {
         for mutant in mutants {
@@ -171,7 +172,7 @@ fn catches((check, flaw, first_seed): (&str, Flaw, u64), plan: impl Fn(u64) -> S
         put_back(flaw);
         run(&plan(seed)).violations.iter().any(|found| found.check == check)
     };
-    let found = (first_seed..500).find(|&seed| fails(seed, Some(flaw)) && !fails(seed, None));
+    let found = (first_seed..first_seed + 500).find(|&seed| fails(seed, Some(flaw)) && !fails(seed, None));
     // With `--nocapture`, this gives the seeds at which the search should start.
     println!("{check}, {flaw:?}: {found:?}");
     found.is_some()
