@@ -205,6 +205,10 @@ async fn a_unit_that_an_agent_may_have_started_is_no_second_copy() {
     }
     assert_eq!(lab.unit("plain", END_COPY_ACTION).await.rc, OcfCode::UNKNOWN_ERROR);
     assert_eq!(*reports.borrow(), "");
+    lab.set_state("plain.service", "inactive").await;
+    while !lab.permitted().is_empty() {
+        tokio::task::yield_now().await;
+    }
 }
 
 #[tokio::test]

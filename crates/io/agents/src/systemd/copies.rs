@@ -93,9 +93,10 @@ impl Units {
                 // The receiver is part of the same future.
                 let _ = sightings.send(Sighting { unit, is_beside_agent: self.guard.is_agent_starting() });
             }
-            // A query loads an inactive unit, which must not lead to the next one.
+            // A query loads an inactive unit, which must not lead to the next one. One that has a trigger stays loaded.
             let is_wanted = |path: &str, state: &str| {
-                !matches!(state, "inactive" | "failed") && !self.guard.watched(Some(path)).is_empty()
+                let has_ended = matches!(state, "inactive" | "failed");
+                self.guard.watched(Some(path)).iter().any(|unit| !has_ended || self.guard.is_lent(unit))
             };
             signal = signals.next(is_wanted).await;
         }
@@ -110,6 +111,9 @@ impl Units {
             let _ = timeout(patience, sightings.recv_many(&mut seen, usize::MAX)).await;
             let before = suspects.reported.clone();
             for Sighting { unit, is_beside_agent } in seen {
+                if let Err(error) = with_timeout(self.end_loan(&unit)).await {
+                    tracing::warn!("Cannot look at {unit}: {}", bus::error_text(&error));
+                }
                 if suspects.open.insert(unit.clone()) && is_beside_agent {
                     self.leave_to_agent(&unit).await;
                 }
@@ -143,6 +147,14 @@ impl Units {
             Ok(false) => {}
             Err(error) => tracing::warn!("Cannot look at {name}: {}", bus::error_text(&error)),
         }
+    }
+
+    /// A permit that was lent for an agent ends with that copy.
+    async fn end_loan(&self, name: &str) -> zbus::Result<()> {
+        if self.guard.is_lent(name) && self.bus.state(name).await?.presence() == Presence::Stopped {
+            self.guard.take_back(name, &self.bus.unit(name).await?.list("TriggeredBy").await?);
+        }
+        Ok(())
     }
 
     /// Returns a unit that is a second copy. One from before it was managed comes from maintenance, and is left to the probe that

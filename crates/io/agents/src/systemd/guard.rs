@@ -200,9 +200,10 @@ impl Guard {
 
     /// Permits a unit, by its primary name. If that fails, it lifts the guard of `name`, which must not outweigh the cluster.
     pub fn permit(&self, id: &str, name: &str, permit: Permit) -> io::Result<()> {
+        let mut candidates = locked(&self.candidates);
         self.write_permit(id, permit).inspect_err(|error| {
             tracing::warn!("Not guarding systemd unit {name}, since its permit cannot be written: {error}");
-            locked(&self.candidates).known.remove(name);
+            candidates.known.remove(name);
             self.unlink(name);
         })
     }
@@ -213,6 +214,15 @@ impl Guard {
 
     pub fn is_lent(&self, id: &str) -> bool {
         fs::read(self.root.join(PERMITS).join(id)).is_ok_and(|text| text == LENT.as_bytes())
+    }
+
+    /// Removes a lent permit, unless one of these triggers lends it.
+    pub fn take_back(&self, id: &str, triggers: &[String]) {
+        // A start may be writing a permit.
+        let _writers = locked(&self.candidates);
+        if self.is_lent(id) && !triggers.iter().any(|trigger| self.is_permitted(trigger)) {
+            self.revoke(id);
+        }
     }
 
     pub fn revoke(&self, id: &str) {
@@ -320,9 +330,10 @@ mod tests {
     #[test]
     fn the_packaged_file_asserts_the_permits() {
         let text = fs::read_to_string(dev_support::root().join("packaging/root").join(PACKAGED)).unwrap();
-        let asserted =
-            Vec::from_iter(text.lines().filter_map(|line| line.strip_prefix("AssertPathExists=|/")));
-        assert_eq!(asserted, [format!("{PERMITS}/%n"), format!("{PERMITS}/{STARTING}")]);
+        for prefix in ["AssertPathExists=|/", "ConditionPathExists=|/"] {
+            let paths = Vec::from_iter(text.lines().filter_map(|line| line.strip_prefix(prefix)));
+            assert_eq!(paths, [format!("{PERMITS}/%n"), format!("{PERMITS}/{STARTING}")]);
+        }
     }
 
     #[test]

@@ -13,7 +13,7 @@ pub(super) struct Parts {
     /// All units that its stop reaches directly.
     pub stopped_with: Vec<String>,
     pub activators: Vec<String>,
-    /// Whether the last start of the unit itself has failed an assertion.
+    /// Whether the last start of the unit itself has failed an assertion or a condition.
     pub was_refused: bool,
 }
 
@@ -32,9 +32,13 @@ impl Parts {
             ["RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf", "PropagatesStopTo"].map(list).concat();
         let mut activators = list("TriggeredBy");
         activators.retain(|name| name.ends_with(".socket") || name.ends_with(".path"));
-        // The result is also false before the first start.
-        let was_tried = value("AssertTimestampMonotonic").and_then(|it| u64::try_from(it).ok()) > Some(0);
-        let has_passed = value("AssertResult").and_then(|it| bool::try_from(it).ok()).unwrap_or(true);
-        Ok(Parts { names, stopped_with, activators, was_refused: was_tried && !has_passed })
+        let has_failed = |time, result| {
+            // The result is also false before the first start.
+            value(time).and_then(|it| u64::try_from(it).ok()) > Some(0)
+                && value(result).and_then(|it| bool::try_from(it).ok()) == Some(false)
+        };
+        let was_refused = has_failed("AssertTimestampMonotonic", "AssertResult")
+            || has_failed("ConditionTimestampMonotonic", "ConditionResult");
+        Ok(Parts { names, stopped_with, activators, was_refused })
     }
 }

@@ -18,7 +18,7 @@ use model::unit::{END_COPY_ACTION, SECOND_COPIES_ATTRIBUTE};
 
 handler! {
     struct Prober { cluster: &, status: &mut, placement: &mut, actions: &mut, cache: &mut, report: &mut }
-    uses factory
+    uses factory, resolver
 }
 
 impl Prober<'_> {
@@ -71,10 +71,18 @@ impl Prober<'_> {
         }
         for id in reported.split(' ').filter_map(|name| cluster.resource_named(name)) {
             let state = self.status.resource(id);
-            // Otherwise a probe is due, or has found the copy.
-            if state.managed && state.known_on.contains(&node) && !state.active_on.contains(&node) {
+            // Otherwise a probe is due, or has found the copy, or a start will take it over.
+            let is_unwanted = state.known_on.contains(&node)
+                && !state.active_on.contains(&node)
+                && self.placement.resource(id).assigned != Some(node);
+            if state.managed && is_unwanted {
+                let stop = self.resolver().resolve_operation(id, Some(node), &Task::Stop, 0, false);
                 let action = self.factory().resource_action(id, &Task::Monitor, 0, Some(node), false);
                 self.actions[action].optional = false;
+                // A start that follows then waits in the executor, and not within its own timeout.
+                if let Some(timeout) = stop.meta.get(MetaKey::Timeout.name()) {
+                    self.actions[action].set_meta(MetaKey::Timeout, timeout.clone());
+                }
                 for mark in [LOOKOUT_META, END_COPY_ACTION] {
                     self.actions[action].meta.insert(mark, "true");
                 }
