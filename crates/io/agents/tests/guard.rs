@@ -153,7 +153,6 @@ async fn a_second_copy_is_reported_and_stopped_only_on_request() {
     let Some(lab) = packaged().await else { return };
     let mut reports = lab.watch(&["good", "plain", "many@1", "umbrella"]).await;
     assert_eq!(lab.unit("good", "start").await, ok());
-    lab.systemd.note_start();
     lab.systemd.asked();
     // The unit that the cluster runs needs the first. The last has no guard.
     for name in ["plain", "many@1", "umbrella"] {
@@ -176,7 +175,6 @@ async fn a_copy_is_not_stopped_if_that_would_stop_a_resource() {
     let Some(lab) = packaged().await else { return };
     let _reports = lab.watch(&["umbrella", "many@1"]).await;
     assert_eq!(lab.unit("many@1", "start").await, ok());
-    lab.systemd.note_start();
     lab.set_state("umbrella.service", "active").await;
     let reason = "the stop of systemd unit umbrella.service would also stop many@1.service";
     assert_eq!(lab.unit("umbrella", END_COPY_ACTION).await.reason.as_deref(), Some(reason));
@@ -185,20 +183,23 @@ async fn a_copy_is_not_stopped_if_that_would_stop_a_resource() {
 }
 
 #[tokio::test]
-async fn a_copy_from_maintenance_is_left_to_the_probe() {
+async fn a_copy_from_maintenance_is_reported_unless_a_probe_has_found_it() {
     let Some(lab) = packaged().await else { return };
-    lab.unit("plain", "monitor").await;
-    lab.systemd.note_start();
-    lab.set_state("plain.service", "active").await;
-    lab.guard(&["plain"]).await;
-    assert_eq!(lab.unit("plain", END_COPY_ACTION).await.rc, OcfCode::UNKNOWN_ERROR);
+    let names = ["good", "many@1"];
+    let mut reports = lab.watch(&names).await;
+    lab.guard(&[]).await;
+    for name in names {
+        lab.set_state(&format!("{name}.service"), "active").await;
+    }
+    assert_eq!(lab.unit("good", "monitor").await, ok());
+    lab.guard(&names).await;
+    reports.wait_for(|units| units == "many@1").await.unwrap();
 }
 
 #[tokio::test]
 async fn a_unit_that_an_agent_may_have_started_is_no_second_copy() {
     let Some(lab) = packaged().await else { return };
     let reports = lab.watch(&["plain"]).await;
-    lab.systemd.note_start();
     while lab.permitted() != "plain.service" {
         lab.act_within(8_000, Standard::Lsb, "missing", "start").await;
         lab.set_state("plain.service", "active").await;

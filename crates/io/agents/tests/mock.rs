@@ -176,12 +176,6 @@ impl Systemd {
         self.faults.last_run_us.store(1, SeqCst);
     }
 
-    /// Dates the last start of every unit to this moment.
-    pub fn note_start(&self) {
-        let now = Duration::from(nix::time::ClockId::CLOCK_MONOTONIC.now().unwrap());
-        self.faults.last_run_us.store(now.as_micros().try_into().unwrap(), SeqCst);
-    }
-
     /// Whether the job of [`Systemd::queue_start`] is still there.
     pub async fn is_queued(&self, name: &str) -> bool {
         let server = self.connection.object_server();

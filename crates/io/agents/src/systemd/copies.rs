@@ -12,7 +12,7 @@ use model::unit::Presence;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 /// The time between two looks at a unit under suspicion.
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
@@ -106,9 +106,11 @@ impl Units {
         let mut suspects = Suspects::default();
         loop {
             let mut seen = Vec::new();
-            let patience = if suspects.open.is_empty() { Duration::MAX } else { LOOK_INTERVAL };
-            // The wait also ends for the next look.
-            let _ = timeout(patience, sightings.recv_many(&mut seen, usize::MAX)).await;
+            tokio::select! {
+                _ = sightings.recv_many(&mut seen, usize::MAX) => {}
+                units = self.guard.returned() => suspects.open.extend(units),
+                () = sleep(LOOK_INTERVAL), if !suspects.open.is_empty() => {}
+            }
             let before = suspects.reported.clone();
             for Sighting { unit, is_beside_agent } in seen {
                 if let Err(error) = with_timeout(self.end_loan(&unit)).await {
@@ -157,16 +159,13 @@ impl Units {
         Ok(())
     }
 
-    /// Returns a unit that is a second copy. One from before it was managed comes from maintenance, and is left to the probe that
-    /// follows that.
+    /// Returns a unit if it is a second copy.
     pub(super) async fn second_copy(&self, name: &str) -> zbus::Result<Option<Unit>> {
-        let Some(since) = self.guard.watched_since(name) else { return Ok(None) };
-        if self.bus.state(name).await?.presence() == Presence::Stopped {
+        if !self.guard.is_unwanted(name) || self.bus.state(name).await?.presence() == Presence::Stopped {
             return Ok(None);
         }
         let unit = self.bus.unit(name).await?;
-        let is_new = Duration::from_micros(unit.last_run_us().await?) >= since;
-        Ok((is_new && !self.is_needed(unit.get("Id").await?).await?).then_some(unit))
+        Ok((!self.is_needed(unit.get("Id").await?).await?).then_some(unit))
     }
 
     /// Returns a running unit that the stop of a copy would take down, although it is the cluster's or ran long before that copy.

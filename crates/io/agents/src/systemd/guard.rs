@@ -8,14 +8,14 @@
 //! `src/core/unit.c`). So a permit needs no reload, and a refusal touches nothing. `RefuseManualStart=` would refuse the cluster
 //! too, and would not hold at boot.
 
-use nix::time::ClockId;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+use tokio::sync::Notify;
 
 /// Sorts before the drop-in of a running unit, whose description then takes precedence.
 const LINK: &str = "40-systole-guard.conf";
@@ -36,6 +36,7 @@ pub(super) struct Guard {
     /// The starts of all resources, and (below) of those that are no units.
     starts: Mutex<Starts>,
     agent_starts: Mutex<Starts>,
+    has_returned: Notify,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,14 +63,6 @@ impl Starts {
     }
 }
 
-#[derive(Debug)]
-struct Configured {
-    /// The name that its resource has for the unit.
-    given_name: String,
-    /// The monotonic time since which only the cluster may start it.
-    since: Duration,
-}
-
 /// What systemd says of a unit.
 #[derive(Debug)]
 pub(super) struct Known {
@@ -82,7 +75,10 @@ pub(super) struct Known {
 /// A unit gets its link once it is configured and known, unless it is tied to one that is not configured.
 #[derive(Debug, Default)]
 struct Candidates {
-    configured: BTreeMap<String, Configured>,
+    /// Each has the name that its resource gives it.
+    configured: BTreeMap<String, String>,
+    /// The known units that have just become configured, as at the end of maintenance.
+    returned: BTreeSet<String>,
     /// The units whose state on this node is known, so that each has its permit if it runs. The cluster leaves a unit alone on a
     /// node where it does not probe it (`resource-discovery`), and there it may serve another purpose.
     known: BTreeMap<String, Known>,
@@ -130,8 +126,8 @@ fn remove(file: &Path) -> bool {
 
 impl Guard {
     pub fn under(root: PathBuf) -> Arc<Guard> {
-        let (candidates, starts, agent_starts) = Default::default();
-        Arc::new(Guard { root, candidates, starts, agent_starts })
+        let (candidates, starts, agent_starts, has_returned) = Default::default();
+        Arc::new(Guard { root, candidates, starts, agent_starts, has_returned })
     }
 
     /// Guards these units and no others. Each has the name that its resource gives it. Returns the units whose drop-ins have changed.
@@ -140,13 +136,13 @@ impl Guard {
         units.retain(|unit, _| !unit.ends_with(".mount"));
         // An executor that has died during a start has left this permit.
         self.close(&locked(&self.starts));
-        let now = ClockId::CLOCK_MONOTONIC.now().map_or(Duration::MAX, Duration::from);
         let mut candidates = locked(&self.candidates);
-        let before = std::mem::take(&mut candidates.configured);
-        for (unit, given_name) in units {
-            let since = before.get(&unit).map_or(now, |it| it.since);
-            candidates.configured.insert(unit, Configured { given_name, since });
-        }
+        let Candidates { configured, returned, known } = &mut *candidates;
+        returned.extend(
+            units.keys().filter(|unit| known.contains_key(*unit) && !configured.contains_key(*unit)).cloned(),
+        );
+        *configured = units;
+        self.has_returned.notify_one();
         let units = &candidates.configured;
         let mut changed = Vec::from_iter(self.linked());
         changed.retain(|unit| {
@@ -172,7 +168,7 @@ impl Guard {
     }
 
     pub fn given_name(&self, unit: &str) -> Option<String> {
-        locked(&self.candidates).configured.get(unit).map(|it| it.given_name.clone())
+        locked(&self.candidates).configured.get(unit).cloned()
     }
 
     /// Returns the units with this object path, or all, whose start would be a second copy if it has no permit.
@@ -186,12 +182,18 @@ impl Guard {
             .collect()
     }
 
-    /// Returns the monotonic time since which that holds for a unit, unless it has a permit under this name.
-    pub fn watched_since(&self, unit: &str) -> Option<Duration> {
-        let is_permitted = self.is_permitted(unit);
+    /// Whether that holds for a unit, and it has no permit under this name.
+    pub fn is_unwanted(&self, unit: &str) -> bool {
         let candidates = locked(&self.candidates);
-        let configured = candidates.configured.get(unit).filter(|_| candidates.known.contains_key(unit));
-        configured.filter(|_| !is_permitted).map(|it| it.since)
+        candidates.configured.contains_key(unit)
+            && candidates.known.contains_key(unit)
+            && !self.is_permitted(unit)
+    }
+
+    /// Waits for a new list, and returns the units that anyone may have started before it.
+    pub async fn returned(&self) -> BTreeSet<String> {
+        self.has_returned.notified().await;
+        std::mem::take(&mut locked(&self.candidates).returned)
     }
 
     pub fn covers(&self, unit: &str) -> bool {
