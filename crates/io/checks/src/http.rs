@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Sends a GET request, and judges the status of the response.
+//! Sends a GET request without TLS, and judges the status of a response.
 
-use crate::{invalid, tls};
-use model::check::Endpoint;
-use std::io;
+use crate::Answer;
+use crate::server::Server;
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio::time::{timeout, timeout_at};
 
+pub(crate) const USER_AGENT: &str = "systole-check";
 /// Limit on what is read of a response.
 const RESPONSE_BYTES_MAX: u64 = 64 << 10;
 const HEADERS_MAX: usize = 200;
@@ -16,59 +18,60 @@ const BODY_WAIT: Duration = Duration::from_millis(50);
 
 pub(crate) struct Request<'a> {
     pub is_https: bool,
-    pub server: &'a Endpoint,
+    pub server: Server<'a>,
     pub path: &'a str,
 }
 
 impl Request<'_> {
-    /// Returns the status of the final response.
-    pub async fn send(&self, stream: TcpStream) -> io::Result<u16> {
-        match self.is_https {
-            // The state of TLS is large, and would be part of each check's future.
-            true => {
-                Box::pin(async { self.exchange(tls::connect(&self.server.host, stream).await?).await }).await
+    /// Continues if the server has accepted the connection, and has sent no status that we can read. curl reads more.
+    pub async fn send_plain(&self) -> ControlFlow<Answer> {
+        let stream = self.server.connect().await?;
+        match timeout_at(self.server.deadline, self.exchange(stream)).await {
+            Ok(Some((status, rest))) => {
+                // The status alone decides.
+                let mut rest = rest.take(RESPONSE_BYTES_MAX);
+                let _ = timeout(BODY_WAIT, rest.read_to_end(&mut Vec::new())).await;
+                Break(self.judge(status))
             }
-            false => self.exchange(stream).await,
+            Ok(None) => Continue(()),
+            Err(_) => Break(self.server.silence()),
         }
     }
 
-    async fn exchange(&self, mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<u16> {
-        let has_default_port = self.server.port == if self.is_https { 443 } else { 80 };
-        let host = if has_default_port { self.server.bracketed_host() } else { self.server.to_string() };
+    /// Returns the status of the final response, and the connection with its body.
+    async fn exchange(&self, mut stream: TcpStream) -> Option<(u16, TcpStream)> {
+        let endpoint = self.server.endpoint;
+        let host = if endpoint.port == 80 { endpoint.bracketed_host() } else { endpoint.to_string() };
         let request = format!(
-            "GET {} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: systole-check\r\nAccept: */*\r\nConnection: close\r\n\r\n",
+            "GET {} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: {USER_AGENT}\r\nAccept: */*\r\nConnection: close\r\n\r\n",
             self.path
         );
-        stream.write_all(request.as_bytes()).await?;
-        stream.flush().await?;
+        stream.write_all(request.as_bytes()).await.ok()?;
         let (mut response, mut received) = (stream.take(RESPONSE_BYTES_MAX), Vec::with_capacity(1024));
-        let status = loop {
-            if let Some(status) = final_status(&received)? {
-                break status;
+        while response.read_buf(&mut received).await.ok()? > 0 {
+            if let Some(status) = final_status(&received).ok()? {
+                return Some((status, response.into_inner()));
             }
-            if response.read_buf(&mut received).await? == 0 {
-                return Err(invalid("no complete HTTP response"));
-            }
-        };
-        // The status alone decides.
-        let _ = tokio::time::timeout(BODY_WAIT, response.read_to_end(&mut received)).await;
-        Ok(status)
+        }
+        None
+    }
+
+    pub fn judge(&self, status: u16) -> Answer {
+        match status {
+            200..400 => Answer::Passed,
+            _ => self.server.failure(format_args!("HTTP status {status}")),
+        }
     }
 }
 
-pub(crate) fn judge(status: u16) -> io::Result<()> {
-    if (200..400).contains(&status) { Ok(()) } else { Err(invalid(format_args!("HTTP status {status}"))) }
-}
-
 /// Returns `None` until the head has arrived. Interim responses may precede it (RFC 9110, section 15.2).
-fn final_status(mut received: &[u8]) -> io::Result<Option<u16>> {
+fn final_status(mut received: &[u8]) -> Result<Option<u16>, httparse::Error> {
     loop {
         let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
         let mut head = httparse::Response::new(&mut headers);
         let parsed = httparse::ParserConfig::default()
             .ignore_invalid_headers_in_responses(true)
-            .parse_response(&mut head, received)
-            .map_err(|error| invalid(format_args!("no HTTP response ({error})")))?;
+            .parse_response(&mut head, received)?;
         match (parsed, head.code) {
             (httparse::Status::Partial, _) => return Ok(None),
             (httparse::Status::Complete(length), Some(100..200)) => received = &received[length..],

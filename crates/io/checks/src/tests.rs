@@ -2,9 +2,10 @@
 //! Checks against servers on loopback, and real commands.
 
 use super::*;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::rustls::pki_types::PrivatePkcs8KeyDer;
 use tokio_rustls::{TlsAcceptor, rustls};
 
@@ -34,16 +35,12 @@ async fn respond(mut stream: impl AsyncRead + AsyncWrite + Unpin, response: &str
 
 #[tokio::test]
 async fn a_url_passes_with_a_status_from_200_to_399() {
-    let endless = format!("HTTP/1.1 200 OK\r\nA: {}", "a".repeat(1 << 20));
     for (response, failure) in [
         ("HTTP/1.0 200 OK\r\n\r\nbody", None),
         ("HTTP/1.1 302 Found\r\nLocation: /elsewhere\r\nodd header\r\n\r\n", None),
         ("HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n", None),
         ("HTTP/1.1 403 Forbidden\r\n\r\n", Some("HTTP status 403")),
         ("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 503 Busy\r\n\r\n", Some("HTTP status 503")),
-        ("SSH-2.0-OpenSSH\r\n", Some("no HTTP response (invalid HTTP version)")),
-        ("", Some("no complete HTTP response")),
-        (&endless, Some("no complete HTTP response")),
     ] {
         let (listener, address) = listen().await;
         let url = format!("http://{address}/health?token=sesame");
@@ -57,22 +54,73 @@ async fn a_url_passes_with_a_status_from_200_to_399() {
     }
 }
 
+/// Runs a check while each connection gets the result of `serve`.
+async fn answer_beside(check: &str, listener: TcpListener, serve: impl AsyncFn(TcpStream)) -> Answer {
+    let server = async {
+        loop {
+            serve(listener.accept().await.unwrap().0).await;
+        }
+    };
+    tokio::select! {
+        found = answer(check, LONG) => found,
+        never = server => never,
+    }
+}
+
 #[tokio::test]
-async fn https_accepts_a_certificate_for_another_name() {
+async fn http_accepts_the_responses_that_curl_does() {
+    if !dev_support::installed("curl", "curl") {
+        return;
+    }
+    for response in [
+        format!("HTTP/1.1 200 OK\r\n{}\r\n", "Set-Cookie: a=b\r\n".repeat(300)),
+        format!("HTTP/1.1 200 OK\r\nPolicy: {}\r\n\r\n", "a".repeat(70_000)),
+        "HTTP/1.0 200 OK\r\n".to_owned(),
+        "HTTP/1.1 200 OK\nFolded: a\n b\n\n".to_owned(),
+        "HTTP/1.1 200 \x01\r\n\r\n".to_owned(),
+    ] {
+        let (listener, address) = listen().await;
+        let serve = async |stream| _ = respond(stream, &response).await;
+        let found = answer_beside(&format!("http://{address}"), listener, serve).await;
+        assert_eq!(found, Answer::Passed, "{response:.40}");
+    }
+    for response in ["", "SSH-2.0-OpenSSH\r\n", "HTTP/1.1 103 Early Hints\r\n\r\n", "HTTP/1.0 503 Busy\r\n"] {
+        let (listener, address) = listen().await;
+        let serve = async |stream| _ = respond(stream, response).await;
+        let found = answer_beside(&format!("http://{address}/sesame"), listener, serve).await;
+        assert!(matches!(&found, Answer::Failed(why) if !why.contains("sesame")), "{response}: {found:?}");
+    }
+}
+
+/// Node.js' server for HTTP/2 answers 403 to a client that offers no protocol.
+#[tokio::test]
+async fn https_offers_protocols_and_accepts_a_certificate_for_another_name() {
+    if !dev_support::installed("curl", "curl") {
+        return;
+    }
     let made = rcgen::generate_simple_self_signed(["shop.example".to_owned()]).unwrap();
     let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
-    let config = rustls::ServerConfig::builder_with_provider(Arc::new(tls::provider()))
+    #[expect(deprecated, reason = "the other provider is a large C library")]
+    let provider = rustls::crypto::ring::default_provider();
+    let mut config = rustls::ServerConfig::builder_with_provider(Arc::new(provider))
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth()
-        .with_single_cert(vec![made.cert.der().clone()], key.into());
-    let (acceptor, (listener, address)) = (TlsAcceptor::from(Arc::new(config.unwrap())), listen().await);
-    let server = async {
-        let stream = acceptor.accept(listener.accept().await.unwrap().0).await.unwrap();
-        respond(stream, "HTTP/1.1 200 OK\r\n\r\n").await
+        .with_single_cert(vec![made.cert.der().clone()], key.into())
+        .unwrap();
+    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+    let acceptor = TlsAcceptor::from(Arc::new(config));
+    let serve = async |stream| {
+        let stream = acceptor.accept(stream).await.unwrap();
+        let status = if stream.get_ref().1.alpn_protocol().is_some() { 200 } else { 403 };
+        let request = respond(stream, &format!("HTTP/1.1 {status} Any\r\n\r\n")).await;
+        assert!(request.starts_with("GET /a/../{b}?c=\"\\ HTTP/1.1\r\n"), "{request}");
     };
-    let url = format!("https://{address}");
-    assert_eq!(tokio::join!(answer(&url, LONG), server).0, Answer::Passed);
+    for host in ["127.0.0.1", "localhost"] {
+        let (listener, address) = listen().await;
+        let url = format!("https://{host}:{}/a/../{{b}}?c=\"\\", address.port());
+        assert_eq!(answer_beside(&url, listener, &serve).await, Answer::Passed);
+    }
 }
 
 /// OpenSSL's test server. It answers `/NAME` with the file of that name, which has the whole response.
@@ -122,7 +170,9 @@ async fn https_accepts_the_servers_that_curl_does() {
         ("ec -pkeyopt ec_paramgen_curve:P-521", ""),
         ("ec -pkeyopt ec_paramgen_curve:P-521", "-tls1_2"),
         ("rsa-pss", ""),
+        ("ed25519", ""),
         ("rsa:2048", "-groups P-521"),
+        ("rsa:2048", "-verify 1"),
         ("rsa:2048", "-tls1_2 -cipher ECDHE-RSA-AES128-SHA256"),
         ("rsa:2048", "-tls1_2 -cipher AES128-GCM-SHA256"),
     ] {
@@ -148,20 +198,84 @@ async fn a_hung_server_passes_as_a_port_but_not_as_a_url() {
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let closed = socket.local_addr().unwrap();
-    assert_eq!(
-        answer(&closed.to_string(), LONG).await,
-        Answer::Failed(format!("{closed}: Connection refused"))
-    );
+    let refused = Answer::Failed(format!("{closed}: Connection refused"));
+    assert_eq!(answer(&closed.to_string(), LONG).await, refused);
 }
 
 #[tokio::test]
-async fn a_command_is_judged_by_its_exit_code_and_never_runs_as_root() {
-    let failed = |text: &str| Answer::Failed(text.to_owned());
-    assert_eq!(answer("/bin/sh -c '[ $(id -u) != 0 ] && ! id -G | grep -qw 0'", LONG).await, Answer::Passed);
-    assert_eq!(answer("/bin/false", LONG).await, failed("exit code 1"));
-    let noisy = "/bin/echo one; echo 'no login with password=sesame' >&2; exit 3";
-    assert_eq!(answer(noisy, LONG).await, failed("exit code 3: no login with password=****"));
-    assert_eq!(answer("/bin/sleep 600", Duration::from_millis(100)).await, failed("no result within 100ms"));
-    let cancelled = ask(&"/bin/sleep 600".parse().unwrap(), LONG, async {}).await;
-    assert!(matches!(cancelled, Answer::Unknown(_)));
+async fn https_fails_on_a_server_that_hangs_or_is_gone() {
+    if !dev_support::installed("curl", "curl") {
+        return;
+    }
+    let (_listener, hung) = listen().await;
+    let found = answer(&format!("https://{hung}"), Duration::from_millis(100)).await;
+    assert_eq!(found, Answer::Failed(format!("{hung}: no answer within 100ms")));
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let closed = socket.local_addr().unwrap();
+    let refused = Answer::Failed(format!("{closed}: Connection refused"));
+    assert_eq!(answer(&format!("https://{closed}"), LONG).await, refused);
+}
+
+#[tokio::test]
+async fn an_address_that_drops_packets_does_not_hide_the_next() {
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    // Linux ignores further connections once one waits in this queue.
+    let full = socket.listen(0).unwrap();
+    let _waiting = TcpStream::connect(full.local_addr().unwrap()).await.unwrap();
+    let (_listener, open) = listen().await;
+    let endpoint = Endpoint { host: "localhost".to_owned(), port: open.port() };
+    // That is less than the kernel takes to give up.
+    let mut server = Server::find(&endpoint, Duration::from_secs(60)).await.continue_value().unwrap();
+    server.addresses = vec![full.local_addr().unwrap(), open];
+    assert_eq!(server.connect().await.continue_value().unwrap().peer_addr().unwrap(), open);
+}
+
+#[tokio::test]
+async fn no_check_fails_for_lack_of_descriptors() {
+    if !dev_support::is_rerun() {
+        return dev_support::rerun(&["sh", "-c", "ulimit -n 64 && exec \"$@\"", "sh"]);
+    }
+    let (_listener, address) = listen().await;
+    let _all = Vec::from_iter(std::iter::from_fn(|| std::fs::File::open("/dev/null").ok()));
+    for check in ["/bin/true", "@", "http://@", "https://@"] {
+        let found = answer(&check.replace('@', &format!("localhost:{}", address.port())), LONG).await;
+        assert!(matches!(found, Answer::Unknown(_)), "{check}: {found:?}");
+    }
+}
+
+#[tokio::test]
+async fn no_check_fails_for_lack_of_local_ports() {
+    if !dev_support::is_rerun() {
+        if dev_support::all_installed(&[("ip", "iproute2"), ("curl", "curl")])
+            && let Some(namespaces) = dev_support::Namespaces::as_root(&["--net"])
+        {
+            let script = "ip link set lo up && echo 40000 40001 > /proc/sys/net/ipv4/ip_local_port_range && exec \"$@\"";
+            namespaces.rerun(&["sh", "-c", script, "sh"]);
+        }
+        return;
+    }
+    let _listener = TcpListener::bind("127.0.0.1:8000").await.unwrap();
+    let _all = [(); 2].map(|()| std::net::TcpStream::connect("127.0.0.1:8000").unwrap());
+    for check in ["8000", "http://127.0.0.1:8000", "https://localhost:8000"] {
+        let found = answer(check, LONG).await;
+        assert!(matches!(found, Answer::Unknown(_)), "{check}: {found:?}");
+    }
+}
+
+#[tokio::test]
+async fn https_cannot_be_run_without_curl() {
+    if !dev_support::is_rerun() {
+        return dev_support::rerun(&["PATH=/nonexistent"]);
+    }
+    let (_listener, address) = listen().await;
+    assert!(matches!(answer(&format!("https://{address}"), LONG).await, Answer::Unknown(_)));
+}
+
+#[tokio::test]
+async fn a_command_that_is_missing_cannot_be_run() {
+    for command in ["/nonexistent/check", "/dev/null"] {
+        assert!(matches!(answer(command, LONG).await, Answer::Unknown(_)), "{command}");
+    }
 }

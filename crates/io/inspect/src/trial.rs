@@ -17,8 +17,5 @@ pub(crate) fn run(cluster: &Cluster, trial: &Trial) -> Result<Answer, String> {
         .enable_all()
         .build()
         .map_err(|error| error.to_string())?;
-    let answer = runtime.block_on(checks::ask(&target, check.timeout, std::future::pending()));
-    // A name may still be being resolved.
-    runtime.shutdown_background();
-    Ok(answer)
+    Ok(runtime.block_on(checks::ask(&target, check.timeout, std::future::pending())))
 }
