@@ -40,7 +40,7 @@ impl Caveats {
             (if rule.needs_consent() { Kind::Danger } else { Kind::Warning }, format!("{text} ({})", rule.id))
         });
         let lists = [
-            (Kind::Danger, &plan.unfit_promotions),
+            (Kind::Danger, &plan.unfit_actions),
             (Kind::Danger, &plan.unguarded),
             (Kind::Unmanaged, &plan.unmanaged),
             (Kind::Redundancy, &plan.lost_redundancy),

@@ -9,7 +9,7 @@ use super::{
 use crate::explain::reason_to_stay_down;
 use crate::health::{Subject, primitives};
 use crate::plan::{Execute, ROUNDS_MAX};
-use crate::risks::{self, Hazard, acceptance};
+use crate::risks::{self, Hazard, Risk, acceptance};
 use model::status::base_name;
 use scheduler::{
     Action, Cluster, NodeId, NodeKind, Options, QuorumPolicy, ResourceId, Schedule, Task, Variant,
@@ -226,7 +226,7 @@ impl<'a> Recovery<'a> {
         let begun = || kept.iter().filter(|it| it.basis.is_some());
         prediction.findings.extend(drill.hazards_at(risks::Step::Start, |hazard| {
             let is_lost = hazard.nodes.iter().any(|node| self.lost.iter().any(|lost| node == lost));
-            !is_lost && begun().any(|service| meets(service, hazard))
+            !is_lost && begun().any(|service| meets(drill.cluster, service, hazard))
         }));
         prediction.findings.extend(kept.into_iter().filter_map(|it| promotion::doubt(drill, after, it)));
         let estimate = (!self.begun.is_empty()).then(|| self.spans.estimate(self.detection_ms, |_| true));
@@ -234,12 +234,20 @@ impl<'a> Recovery<'a> {
     }
 }
 
-fn meets(service: &Service, hazard: &Hazard) -> bool {
+fn meets(cluster: &Cluster, service: &Service, hazard: &Hazard) -> bool {
     match &hazard.subject {
         Subject::Cluster => true,
         Subject::Node(node) => service.to.contains(node),
-        Subject::Resource(root) if hazard.risk == risks::Risk::FailedDrill => {
+        Subject::Resource(root) if hazard.risk == Risk::FailedDrill => {
             service.root == *root && hazard.nodes.iter().any(|node| service.to.iter().any(|to| node == to))
+        }
+        Subject::Resource(_) if matches!(hazard.risk, Risk::CheckNeverPassed | Risk::CheckUntried) => {
+            let checked =
+                hazard.found.as_ref().and_then(|it| cluster.resource_known_as(it.subject.as_ref()?));
+            checked.is_some_and(|id| {
+                services::name(cluster, id) == Some(&service.name)
+                    && cluster.is_promotable(id) == service.is_promoted
+            })
         }
         Subject::Resource(root) => service.root == *root,
     }

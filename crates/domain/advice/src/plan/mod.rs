@@ -4,6 +4,7 @@
 //! To attribute effects, each difference is reverted on its own: the actions that then change are caused by it.
 
 mod baseline;
+mod checks;
 mod difference;
 mod outcome;
 mod proposal;
@@ -67,8 +68,8 @@ pub struct Plan {
     pub lost_redundancy: Vec<String>,
     /// The services that a node's maintenance leaves unmanaged, as clauses.
     pub unmanaged: Vec<String>,
-    /// Promotions against the agent's judgement, as clauses.
-    pub unfit_promotions: Vec<String>,
+    /// Promotions against the agent's judgement, and actions that wait for a check that fails, as clauses.
+    pub unfit_actions: Vec<String>,
     /// The resources that the loss of their ticket stops now, but not after the change, as clauses.
     pub unguarded: Vec<String>,
     /// The [consequences](crate::replicated::Agent::consequences) for replicated services.
@@ -147,6 +148,7 @@ pub fn plan_masking(
         withdrawn.add_effects(&mut plan, deprived.outcomes);
     }
     uncertainty::add_agent_decisions(&mut plan, &otherwise, &after);
+    plan.judge_checks(&otherwise, &after);
     plan.lost_redundancy = redundancy::lost(&otherwise, &after);
     plan.unmanaged = unmanaged::on_nodes(&otherwise, &after);
     plan.unguarded =

@@ -135,7 +135,7 @@ pub(super) fn add_agent_decisions(plan: &mut Plan, before: &Cluster, after: &Clu
                 .objection()
                 .filter(|_| replica.fitness != Fitness::Unrated && outcome.to.contains(&node))
             {
-                plan.unfit_promotions
+                plan.unfit_actions
                     .push(format!("{} would be promoted on {node}, although {why}", outcome.resource));
             }
         }

@@ -232,6 +232,14 @@ catalogue! {
         lint: [Danger, "SL130", "probes-off",
             "a resource that is active on the node goes unnoticed after a restart of the cluster, and is started a second time",
             "remove the setting, or turn probes off only on nodes that a score of -INFINITY bans the resource from"] }
+    CheckNeverPassed { status: Some(Kind::Danger), drill: Defeats(Start), migration: Warning, proof: Presence,
+        lint: [Danger, "SL212", "check-never-passed",
+            "the next start or promotion waits for the check, and so fails on every node",
+            "correct or remove the check, or repair the service; 'systole status' shows why it fails"] }
+    CheckUntried { status: None, drill: Doubts(Start), migration: Warning, proof: Absence,
+        lint: [Warning, "SL213", "check-untried",
+            "the next start or promotion is its first try, so a mistake in it stops the resource on every node",
+            "add a recurring monitor, beside which the check is tried without harm"] }
     FailedDrill { status: Some(Kind::FailedDrill), drill: Defeats(Start), migration: Warning, proof: Presence, lint: [] }
     NoNode { status: Some(Kind::NoNode), drill: Simulated, migration: Note, proof: Absence, lint: [] }
 

@@ -4,6 +4,7 @@
 
 pub(crate) mod acceptance;
 mod catalogue;
+pub(crate) mod checks;
 mod constraints;
 mod cycles;
 mod drilled;
@@ -54,6 +55,7 @@ pub(crate) fn among(facts: &Facts<'_>) -> Vec<Hazard> {
         nodes::find,
         witness::find,
         resources::find,
+        checks::find,
         constraints::find,
         cycles::find,
         replicas::find,

@@ -129,7 +129,7 @@ impl Preview {
         }
         self.notes.extend(stage.notes.into_iter().chain(stage.risks.clone()));
         self.risks.extend(
-            stage.risks.into_iter().chain(plan.unfit_promotions.clone()).chain(plan.consequences.clone()),
+            stage.risks.into_iter().chain(plan.unfit_actions.clone()).chain(plan.consequences.clone()),
         );
         self.refusal = self.refusal.take().or(stage.refusal);
         self.plan = Some(match self.plan.take() {
@@ -185,7 +185,7 @@ impl Preview {
 fn concatenated(mut plan: Plan, later: Plan) -> Plan {
     plan.steps.extend(later.steps);
     add_new(&mut plan.uncertain, later.uncertain);
-    add_new(&mut plan.unfit_promotions, later.unfit_promotions);
+    add_new(&mut plan.unfit_actions, later.unfit_actions);
     add_new(&mut plan.consequences, later.consequences);
     plan.complete &= later.complete;
     plan.fenced.extend(later.fenced.into_iter().filter(|fenced| !fenced.in_baseline));

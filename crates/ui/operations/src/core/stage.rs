@@ -151,7 +151,7 @@ impl Stage {
             let next = change.plan(self.now).clone();
             plan.steps.extend(next.steps);
             add_new(&mut plan.uncertain, next.uncertain);
-            add_new(&mut plan.unfit_promotions, next.unfit_promotions);
+            add_new(&mut plan.unfit_actions, next.unfit_actions);
             // The start of a clone's instance can restart resources that its stop has left running.
             add_outcomes(
                 &mut plan,
@@ -165,6 +165,8 @@ impl Stage {
                 (outcome.effect, outcome.to) = (Effect::Restarted, outcome.from.clone());
             }
         }
+        // A restart's later steps begin with the resource stopped, which hides the state of its check.
+        plan.judge_checks(&snapshot.cluster, &state.cluster);
         if !self.later.is_empty() {
             // The holds take it away only while they last.
             plan.lost_redundancy.clear();

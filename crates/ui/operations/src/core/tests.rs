@@ -394,3 +394,37 @@ fn one_of_two_nodes_is_not_restarted_while_the_other_lacks_the_quorum_device() {
     assert_eq!((failure.code, site.command_end), (ExitCode::UNSATISFIED, None));
     assert!(failure.text.is_some_and(|text| text.contains("the quorum device casts no vote for n1")));
 }
+
+#[test]
+fn every_operation_that_promotes_asks_about_a_check_that_has_never_passed() {
+    let mut site = Site::new("pgsqlms", ["1001", "1000", "990"]);
+    let text = site.cib.to_string().replacen(
+        "</meta_attributes>",
+        "<nvpair id='k' name='check' value='80'/></meta_attributes>",
+        1,
+    );
+    site.cib = xml::parse(&text).unwrap();
+    let history = node_state::find_mut(&mut site.cib, "1").unwrap().child_or_insert("lrm");
+    let records = history.child_or_insert("lrm_resources").child_or_insert("lrm_resource").elements_mut();
+    for monitor in records.filter(|it| it.attr("interval") != Some("0")) {
+        let mark =
+            format!("{} {}refused", monitor.attr("call-id").unwrap(), model::check::NEVER_PASSED_REASON);
+        monitor.set_attr(model::status::DOUBT, mark);
+    }
+    let drain = |node: &str| Operation::Drain { node: node.into(), force: false };
+    let restart = Restart { resource: "c".into(), ..Restart::default() };
+    for (operation, is_risky) in [
+        (Operation::Move { resource: "c".into(), to: Some("n2".into()), from: None, force: false }, true),
+        (Operation::RollingRestart { resource: "c".into() }, true),
+        (Operation::Restart(restart), true),
+        (drain("n1"), true),
+        (drain("n3"), false),
+    ] {
+        let risks = site.preview(operation.clone()).unwrap().risks.concat();
+        assert_eq!(
+            risks.contains("the check of db has never passed on n1"),
+            is_risky,
+            "{operation:?}: {risks}"
+        );
+    }
+}

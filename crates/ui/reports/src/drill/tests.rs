@@ -97,7 +97,11 @@ fn lack(evidence: &mut Evidence, kind: Kind, name: &str) {
 
 #[track_caller]
 fn assert_drill(name: &str, edit: (&str, &str), spoil: fn(&mut Evidence), expected: (Readiness, &str)) {
-    let cluster = cluster(edit);
+    assert_drill_of(cluster(edit), name, spoil, expected);
+}
+
+#[track_caller]
+fn assert_drill_of(cluster: Cluster, name: &str, spoil: fn(&mut Evidence), expected: (Readiness, &str)) {
     let mut evidence = evidence(&cluster);
     spoil(&mut evidence);
     let mut faults = [Fault::singles(&cluster, &evidence), Fault::pairs(&cluster)].concat();
@@ -486,4 +490,30 @@ fn the_drill_shows_the_risks_of_each_step() {
         |_| {},
         (Readiness::NotReady, "n1 and n2 have the same plug"),
     );
+}
+
+#[test]
+fn a_check_that_has_never_passed_defeats_the_recoveries_that_wait_for_it() {
+    use Readiness::{NotReady, Ready};
+    for (checked, fault, expected) in [
+        ("vip", "n1", (NotReady, "the check of vip has never passed on n1")),
+        ("vip", "vip", (NotReady, "fails on every node")),
+        ("vip", "n2", (Ready, "")),
+        ("db", "n1", (NotReady, "the check of db has never passed on n1")),
+        ("db", "vip", (Ready, "vip restarts on n1")),
+    ] {
+        let operation = if checked == "db" { "<operations><op id='o'" } else { "<operations><op id='v'" };
+        let check = "<meta_attributes id='x'><nvpair id='y' name='check' value='80'/></meta_attributes>";
+        let mut cluster = cluster((operation, &format!("{check}{operation}")));
+        let state = node_state::find_mut(&mut cluster.cib, "n1").unwrap();
+        let mut entries = state.child_or_insert("lrm").child_or_insert("lrm_resources").elements_mut();
+        let records = entries.find(|it| it.id() == Some(checked)).unwrap().elements_mut();
+        for monitor in records.filter(|it| it.attr("interval") != Some("0")) {
+            let mark =
+                format!("{} {}refused", monitor.attr("call-id").unwrap(), model::check::NEVER_PASSED_REASON);
+            monitor.set_attr(model::status::DOUBT, mark);
+        }
+        drop(entries);
+        assert_drill_of(scheduler::unpack(&cluster.cib, cluster.now).0, fault, |_| {}, expected);
+    }
 }

@@ -77,3 +77,33 @@ fn a_corrected_agent_is_started() {
         started(PLAIN, 5).replace("start", "monitor").replace("name='fail-count", "name='other");
     assert_eq!(steps(&not_installed, "type='old'", "type='new'"), ["start of db on n1"]);
 }
+
+#[test]
+fn a_restart_is_in_danger_from_a_check_that_has_never_passed() {
+    let check =
+        "<meta_attributes id='m'><nvpair id='k' name='check' value='80'/></meta_attributes></primitive>";
+    let untried = started(PLAIN, 0).replace("</primitive>", check);
+    let monitor = format!(
+        "<lrm_rsc_op id='db_monitor_9000' operation_key='db_monitor_9000' operation='monitor' call-id='2' rc-code='0' op-status='0' \
+         interval='9000' transition-key='2:1:0:x' transition-magic='0:0;2:1:0:x' systole-doubt='2 {}refused'/></lrm_resource>",
+        model::check::NEVER_PASSED_REASON
+    );
+    let operation = "<operations><op id='w' name='monitor' interval='9s'/></operations></primitive>";
+    let failing = untried.replace("</lrm_resource>", &monitor).replace("</primitive>", operation);
+    let caveats = |old: &str, new: String| {
+        let [old, new] = [old, &new].map(|text| xml::parse(text).unwrap());
+        let plan = plan::plan(&old, &new, NOW, &mut |cluster, graph, cib| executed(cluster, graph, cib, NOW));
+        [plan.unfit_actions.concat(), plan.uncertain.concat()]
+    };
+    let restarted = |cib: &str| cib.replacen("'here'", "'there'", 1);
+    let danger = "the check of db has never passed on n1, so its start would fail on every node";
+    assert_eq!(caveats(&failing, restarted(&failing)), [danger, ""]);
+    let doubt = "the check of db has never been tried, and its start waits for it";
+    assert_eq!(caveats(&untried, restarted(&untried)), ["", doubt]);
+    let new = "the start of db waits for a new check";
+    assert_eq!(caveats(&failing, restarted(&failing).replace("'80'", "'81'")), ["", new]);
+    assert_eq!(caveats(&started(PLAIN, 0), restarted(&untried)), ["", new]);
+    for harmless in [failing.replace("'red'", "'blue'"), restarted(&failing).replace("'check'", "'note'")] {
+        assert_eq!(caveats(&failing, harmless), ["", ""]);
+    }
+}
