@@ -26,7 +26,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("fencing-topology", "model xml rules messages"),
     (
         "advice",
-        "model xml cib rules graph scheduler fencing-topology shell-quoting merge node-state replication",
+        "model xml cib rules graph scheduler fencing-topology shell-quoting merge node-state replication corosync-conf",
     ),
     // io
     ("sys", ""),
@@ -76,7 +76,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "reports",
         "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status probes \
-         compat ipc merge messages node-state",
+         compat corosync-conf ipc merge messages node-state",
     ),
     (
         "operations",
@@ -105,7 +105,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     (
         "migrate",
-        "advice agents archive cib cib-client compat diagnostics graph model node-state output \
+        "advice agents archive cib cib-client compat corosync-conf diagnostics graph model node-state output \
          rules runtime scheduler sys xml",
     ),
     ("timeline", "archive cib cib-client compat diagnostics history model output reports status xml"),

@@ -4,12 +4,14 @@
 
 mod conf;
 mod entry;
+mod obstacles;
 mod sections;
 #[cfg(test)]
 mod tests;
 
 pub use conf::Conf;
 pub use entry::Entry;
+pub use obstacles::{OBSTACLE_REMEDY, Obstacle, enforces_encryption};
 pub use sections::{Section, pending_keys, sections};
 
 /// The only path that pcs and crmsh know.

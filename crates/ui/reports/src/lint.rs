@@ -4,15 +4,18 @@
 use super::{Document, agents, effective_time};
 use crate::records;
 use advice::lint::{self, Finding, Rule, Severity};
+use advice::replicated::Outside as _;
 use advice::verdict::Sight;
 use cib::upgrade;
 use cib_client::{issue_line, schema_errors, with_status};
+use corosync_conf::{Conf, Obstacle};
 use diagnostics::Failure;
 use model::{CompatLevel, ExitCode};
 use output::{Entry, Message, Output, Style};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::path::Path;
+use std::process::Command;
 use xml::{Element, Position};
 
 /// Exit code if the most severe finding is a warning.
@@ -54,6 +57,7 @@ pub fn report(
     if agents.is_cluster_node {
         let cluster = scheduler::unpack(&cib, effective_time(&cib)).0;
         agents.settings = advice::replicated::local_settings(&cluster, &crate::probe::Machine);
+        agents.corosync_obstacles = corosync_obstacles();
     }
     let mut findings = lint::lint(&cib, effective_time(&cib), &agents, &ignored);
     lint::add_schema_findings(&mut findings, &issues, &accepted.events, &ignored);
@@ -74,6 +78,17 @@ pub fn report(
         Some(Severity::Warning) => WARNINGS,
         Some(Severity::Notice) | None => ExitCode::OK,
     })
+}
+
+/// Returns none if this node's corosync.conf cannot be read.
+fn corosync_obstacles() -> Vec<Obstacle> {
+    let Ok(Some(text)) = crate::probe::Machine.read(Path::new(corosync_conf::FILE)) else {
+        return Vec::new();
+    };
+    let version = Command::new("/usr/sbin/corosync").arg("-v").output();
+    let is_enforced =
+        version.is_ok_and(|it| corosync_conf::enforces_encryption(&String::from_utf8_lossy(&it.stdout)));
+    Conf::new(text).obstacles(is_enforced)
 }
 
 /// Locates each finding's element in the source text.

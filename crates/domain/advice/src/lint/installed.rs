@@ -25,6 +25,8 @@ pub struct Agents {
     pub is_cluster_node: bool,
     /// See [`crate::replicated::local_settings`].
     pub settings: BTreeMap<String, String>,
+    /// Those of this node's corosync.conf.
+    pub corosync_obstacles: Vec<corosync_conf::Obstacle>,
 }
 
 /// An agent's meta-data.

@@ -60,6 +60,7 @@ fn advice() -> Agents {
         described,
         missing: missing.map(|name| (name, installed.clone())).into(),
         is_cluster_node: false,
+        corosync_obstacles: vec![corosync_conf::Obstacle::ChangedDefault],
         settings: [("paf", "ANY 1 (*)"), ("named-paf", "ANY 1 (n1, n2, n3)")]
             .map(|(id, names)| (id.into(), names.into()))
             .into(),

@@ -3,6 +3,7 @@
 
 mod agents;
 mod configuration;
+mod corosync;
 mod neighbours;
 mod options;
 mod risks;
@@ -30,12 +31,13 @@ pub fn all(facts: &Facts) -> (Option<CompatLevel>, Vec<Finding>) {
     match &facts.node {
         Some(node) => {
             settings::check(node, &mut findings);
+            corosync::check(node, &facts.software, &mut findings);
             neighbours::check(node, level, &mut findings);
         }
         None => findings.push(Severity::Note.finding(
             "report",
             "Reports do not contain the settings of Pacemaker and SBD, the alert agents, or the programs that read the CIB \
-             (sbd, DRBD's handler, crmsh, pcs), so these were not checked",
+             (sbd, DRBD's handler, crmsh, pcs), so these were not checked, and neither was corosync.conf",
             "Run the check on each node before it changes over",
         )),
     }

@@ -6,6 +6,7 @@ use super::{Cib, Facts, SavedInput, Settings, Software};
 use crate::finding::Severity;
 use crate::workspace::{Workspace, find_program};
 use archive::Kind;
+use corosync_conf::Conf;
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
@@ -25,6 +26,8 @@ pub struct LocalNode {
     pub root: PathBuf,
     pub pacemaker_settings: Vec<Settings>,
     pub sbd_settings: Option<Settings>,
+    /// `None` on a remote node.
+    pub corosync_conf: Option<Conf>,
 }
 
 /// Collects from the system at `root`.
@@ -37,7 +40,9 @@ pub fn collect(root: &Path, workspace: &Workspace) -> Facts {
     facts.software.push(software(root, workspace));
     let pacemaker_settings = settings(root, "pacemaker", &mut facts);
     let sbd_settings = settings(root, "sbd", &mut facts).pop();
-    facts.node = Some(LocalNode { root: root.to_owned(), pacemaker_settings, sbd_settings });
+    let corosync_conf =
+        optional_text(&root.join(corosync_conf::FILE.trim_start_matches('/')), &mut facts).map(Conf::new);
+    facts.node = Some(LocalNode { root: root.to_owned(), pacemaker_settings, sbd_settings, corosync_conf });
     let folder = root.join(INPUT_FOLDER);
     if let Err(error) = list_inputs(&folder, &mut facts) {
         facts.unreadable(folder.display(), describe(&error), RUN_AS_ROOT);
@@ -83,15 +88,20 @@ fn software(root: &Path, workspace: &Workspace) -> Software {
 }
 
 fn settings(root: &Path, name: &str, facts: &mut Facts) -> Vec<Settings> {
-    let mut found = Vec::new();
-    for path in SETTINGS_FOLDERS.map(|folder| root.join(folder).join(name)) {
-        match archive::open(&path).and_then(content::read_text) {
-            Ok(text) => found.push(Settings::parse(&path.display().to_string(), &text)),
-            Err(error) if error.kind() == ErrorKind::NotFound => {}
-            Err(error) => facts.unreadable(path.display(), describe(&error), RUN_AS_ROOT),
-        }
+    let paths = SETTINGS_FOLDERS.map(|folder| root.join(folder).join(name));
+    let read =
+        |path: &PathBuf| Some(Settings::parse(&path.display().to_string(), &optional_text(path, facts)?));
+    paths.iter().filter_map(read).collect()
+}
+
+/// Reads a file that need not exist.
+fn optional_text(path: &Path, facts: &mut Facts) -> Option<String> {
+    match archive::open(path).and_then(content::read_text) {
+        Ok(text) => return Some(text),
+        Err(error) if error.kind() == ErrorKind::NotFound => {}
+        Err(error) => facts.unreadable(path.display(), describe(&error), RUN_AS_ROOT),
     }
-    found
+    None
 }
 
 fn list_inputs(folder: &Path, facts: &mut Facts) -> io::Result<()> {

@@ -15,6 +15,8 @@ pub struct Software {
     /// Build options, such as `default-concurrent-fencing`.
     pub features: Vec<String>,
     pub corosync: Option<String>,
+    /// That Corosync runs only encrypted rings on knet.
+    pub enforces_encryption: bool,
     /// The programs are Systole's.
     pub is_systole: bool,
 }
@@ -38,6 +40,7 @@ impl Software {
             } else if let Some(rest) = line.strip_prefix("Corosync Cluster Engine, version ") {
                 software.corosync = rest.split('\'').nth(1).map(str::to_owned);
             }
+            software.enforces_encryption |= corosync_conf::enforces_encryption(line);
             software.is_systole |= line.starts_with("Written by the Systole project");
         }
         software

@@ -405,3 +405,19 @@ fn a_path_without_anything_to_check_is_an_error() {
         assert_eq!(node.check(&[node.root().join(name).to_str().unwrap()]).code, 66, "{name}");
     }
 }
+
+#[test]
+fn settings_that_corosync_refuses_block_only_once_it_is_installed() {
+    let node = Node::new();
+    let found = |totem: &str| {
+        node.write("etc/corosync/corosync.conf", format!("totem {{\n{totem}\n}}\n"));
+        node.check(&["--last", "0"]).severity_of("corosync-settings").map(str::to_owned).unwrap_or_default()
+    };
+    let settings = ["secauth: on", "version: 2", "crypto_cipher: none", "transport: udpu"];
+    assert_eq!(settings.map(found), ["", "note", "note", "note"]);
+    node.program(
+        "corosync",
+        "echo \"Corosync Cluster Engine, version '3.2.0'\"; echo 'Built-in features: enforce_encryption without_udpu pie'",
+    );
+    assert_eq!(settings.map(found), ["", "", "blocker", "blocker"]);
+}

@@ -5,6 +5,7 @@ pub(crate) mod agents;
 mod checks;
 mod cluster;
 pub(crate) mod constraints;
+mod corosync;
 pub(super) mod fencing;
 mod instances;
 pub(crate) mod operations;
@@ -41,6 +42,7 @@ pub(super) const ALL: &[&[Rule]] = &[
     premises::RULES,
     sbd::RULES,
     checks::RULES,
+    corosync::RULES,
 ];
 
 const _: () = {

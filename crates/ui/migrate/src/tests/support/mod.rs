@@ -144,6 +144,12 @@ impl Checked {
         findings.filter(|(severity, _)| *severity != "note").collect()
     }
 
+    /// Returns the severity of a check's first finding.
+    pub fn severity_of(&self, check: &str) -> Option<&str> {
+        self.json["finding"].as_array()?.iter().find(|finding| finding["check"] == check)?["severity"]
+            .as_str()
+    }
+
     pub fn causes(&self) -> Vec<(&str, u64)> {
         let causes = self.json["replay"]["cause"].as_array().into_iter().flatten();
         causes.map(|cause| (cause["name"].as_str().unwrap(), cause["count"].as_u64().unwrap())).collect()
