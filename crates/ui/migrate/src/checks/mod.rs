@@ -2,6 +2,7 @@
 //! Turns the collected facts into findings. Each module has the checks of one subject.
 
 mod agents;
+mod behaviour;
 mod configuration;
 mod corosync;
 mod neighbours;
@@ -25,6 +26,7 @@ pub fn all(facts: &Facts) -> (Option<CompatLevel>, Vec<Finding>) {
         agents::check(config, facts.node.as_ref(), &mut findings);
         if let Some(cluster) = configuration::check(&cib.tree, config, level, &mut findings) {
             options::check(&cluster, config, facts, level, &mut findings);
+            behaviour::check(&cluster, facts, level, &mut findings);
             risks::check(&cluster, &mut findings);
         }
     }

@@ -421,3 +421,57 @@ fn settings_that_corosync_refuses_block_only_once_it_is_installed() {
     );
     assert_eq!(settings.map(found), ["", "", "blocker", "blocker"]);
 }
+
+#[test]
+fn each_deliberate_difference_is_named_where_it_applies() {
+    const UNIT: &str = "<primitive id='a' class='systemd' type='shop'/>";
+    const TWO: &str = "<primitive id='a' class='lsb' type='a'/><primitive id='b' class='lsb' type='b'/>";
+    let with = |resources| Cib { resources, ..Cib::default() };
+    let exempt = "<primitive id='a' class='systemd' type='shop'><meta_attributes id='m'>
+        <nvpair id='r' name='refuse-manual-start' value='false'/><nvpair id='e' name='monitor-events' value='false'/>
+        </meta_attributes></primitive>";
+    let checked =
+        "<group id='g'><meta_attributes id='m'><nvpair id='c' name='check' value='80'/></meta_attributes>
+        <primitive id='a' class='lsb' type='a'/></group>";
+    let address = "<primitive id='a' class='ocf' provider='heartbeat' type='IPaddr2'>
+        <instance_attributes id='i'><nvpair id='p' name='ip' value='10.0.0.1'/></instance_attributes></primitive>";
+    let serial = Cib { option: Some(("concurrent-transitions", "false")), ..with(TWO) };
+    let node = Node::new();
+    let has = |cib: &Cib, check| {
+        node.store(cib);
+        node.check(&["--last", "0"]).severity_of(check).is_some()
+    };
+    for (check, meets, spared) in [
+        ("unit-guard", with(UNIT), with(exempt)),
+        (
+            "unit-guard",
+            with(UNIT),
+            with("<clone id='c'><primitive id='a' class='systemd' type='shop'/></clone>"),
+        ),
+        ("unit-jobs", with("<primitive id='a' class='systemd' type='backup.timer'/>"), with(UNIT)),
+        ("new-meta-attribute", with(checked), with(exempt)),
+        ("monitor-events", with(UNIT), with(exempt)),
+        ("monitor-events", with(address), with(TWO)),
+        ("remembered-definitions", with(address), with(UNIT)),
+        ("concurrent-transitions", with(TWO), with(UNIT)),
+        ("concurrent-transitions", with(TWO), serial),
+        ("orderings", Cib { constraints: "<rsc_order id='o' first='a' then='b'/>", ..with(TWO) }, with(TWO)),
+        ("fencing", Cib { is_fenced: true, ..Cib::default() }, Cib::default()),
+    ] {
+        assert_eq!([has(&meets, check), has(&spared, check)], [true, false], "{check}: {meets}");
+    }
+    for (release, restarts) in [("2.1.9", false), ("2.1.10", true), ("3.0.0", false), ("3.0.3", true)] {
+        node.program("pacemakerd", &format!("echo 'Pacemaker {release} (Build: a3f4)'"));
+        let found = ["unit-start", "unit-readiness"].map(|check| has(&with(UNIT), check));
+        assert_eq!(found, [restarts, !restarts], "{release}");
+    }
+}
+
+#[test]
+fn a_later_release_with_the_newest_feature_set_can_change_over() {
+    let node = Node::new();
+    node.program("pacemakerd", "echo 'Pacemaker 3.0.3 (Build: a3f4)'; echo ' Supporting v3.20.5: lsb'");
+    node.store(&Cib { feature_set: "3.20.5", ..Cib::default() });
+    let result = node.check(&["--last", "0"]);
+    assert_eq!((result.problems(), result.json["level"].as_str()), (Vec::new(), Some("3.0.2")));
+}
