@@ -281,7 +281,7 @@ impl FromStr for CompatLevel {
         let name = match text {
             "2.1" => "2.1.5",
             "2.1.11" => "2.1.10",
-            "3.0" => "3.0.2",
+            "3.0" | "3.0.3" => "3.0.2",
             name => name,
         };
         let release = RELEASES.iter().find(|release| release.name == name);
@@ -316,6 +316,7 @@ mod tests {
         assert_eq!("2.1".parse(), Ok(CompatLevel::V2_1_5));
         assert_eq!("2.1.11".parse(), Ok(CompatLevel::V2_1_10));
         assert_eq!("3.0".parse(), Ok(CompatLevel::V3_0_2));
+        assert_eq!("3.0.3".parse(), Ok(CompatLevel::V3_0_2));
         assert!("2.0.5".parse::<CompatLevel>().unwrap_err().to_string().contains("from 2.1.2 to 3.0.2"));
     }
 }
