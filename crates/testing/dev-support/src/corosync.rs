@@ -14,10 +14,13 @@ logging {\n to_syslog: no\n to_stderr: yes\n blackbox: off\n}
 nodelist {\n node {\n name: n1\n nodeid: 258\n ring0_addr: 127.0.0.1\n }\n}
 ";
 
-/// Starts Corosync, then the test. Corosync ends with the PID namespace.
+/// Starts Corosync, then the test. Corosync ends with the PID namespace. Since 3.2 it has only encrypted knet by default.
 const SCRIPT: &str = r#"
 ip link set lo up && mount -t tmpfs none /run && mount -t tmpfs none /dev/shm || exit
 printf %s "$CONFIGURATION" >/run/corosync.conf
+if $SYSTOLE_TEST_RUNNER "$COROSYNC" -v | grep -q without_udpu; then
+    head -c 256 /dev/urandom >/run/authkey && sed -i 's|transport: udpu|keyfile: /run/authkey|' /run/corosync.conf || exit
+fi
 $SYSTOLE_TEST_RUNNER "$COROSYNC" -f -c /run/corosync.conf &
 SYSTOLE_TEST_COROSYNC_PID=$! $SYSTOLE_TEST_RUNNER "$@"
 "#;
