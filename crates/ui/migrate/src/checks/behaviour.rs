@@ -69,13 +69,13 @@ const DIFFERENCES: &[Difference] = &[
         severity: Note,
         applies: Scope::Resources(|site, id| waits_after_units(site.release) && site.unit(id).is_some()),
         text: "Systole reports the start of {} without this Pacemaker's wait of 2 s, unless another resource is ordered after it",
-        remedy: "If a script uses the service right after its start, give the unit Type=notify, or the resource a check",
+        remedy: "If a script uses the service right after its start, give the resource a check",
     },
     Difference {
         check: "monitor-events",
         severity: Note,
         applies: Scope::Resources(is_watched),
-        text: "Systole notices a crash of {} at once, and may count a slow restart by hand as a failure that no monitor would have met",
+        text: "Systole notices a crash of {} at once, and not at its next monitor",
         remedy: "To leave a resource to its regular monitor, set monitor-events=false on it",
     },
     Difference {
