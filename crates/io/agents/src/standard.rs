@@ -298,6 +298,7 @@ impl Standard {
     ) -> CallResult {
         let (standard, cancel) = (self.resolved(finder, call.agent).await, std::pin::pin!(cancel));
         let _opening = finder.units.opening_for(call.action, standard);
+        let _counted = finder.units.count_agent_call(standard);
         // systemd shows what is under way, and a Nagios plugin only checks, whatever the action.
         match surroundings.ledger().filter(|_| matches!(standard, Standard::Ocf | Standard::Lsb)) {
             Some(ledger) => Sequence { standard, finder, surroundings, ledger, cancel }.run(call).await,

@@ -183,6 +183,18 @@ async fn a_copy_is_not_stopped_if_that_would_stop_a_resource() {
 }
 
 #[tokio::test]
+async fn a_copy_that_its_socket_revives_at_once_is_stopped_only_once() {
+    let Some(lab) = packaged().await else { return };
+    lab.guard(&["activated"]).await;
+    lab.unit("activated", "monitor").await;
+    for stops in [1, 0] {
+        lab.set_state("activated.service", "active").await;
+        lab.unit("activated", END_COPY_ACTION).await;
+        assert_eq!(lab.systemd.asked().matches("stop:activated.service").count(), stops);
+    }
+}
+
+#[tokio::test]
 async fn a_copy_from_maintenance_is_reported_unless_a_probe_has_found_it() {
     let Some(lab) = packaged().await else { return };
     let names = ["good", "many@1"];

@@ -30,7 +30,7 @@ const COMMON_START: Duration = Duration::from_secs(60);
 /// A unit that may have started.
 struct Sighting {
     unit: String,
-    /// A resource's agent was starting something at that time.
+    /// A resource's agent may have started it.
     is_beside_agent: bool,
 }
 
@@ -90,8 +90,9 @@ impl Units {
                 None => return,
             };
             for unit in units {
+                let is_beside_agent = self.guard.may_be_for_agent(&unit);
                 // The receiver is part of the same future.
-                let _ = sightings.send(Sighting { unit, is_beside_agent: self.guard.is_agent_starting() });
+                let _ = sightings.send(Sighting { unit, is_beside_agent });
             }
             // A query loads an inactive unit, which must not lead to the next one. One that has a trigger stays loaded.
             let is_wanted = |path: &str, state: &str| {
@@ -122,10 +123,17 @@ impl Units {
             }
             for name in suspects.open.clone() {
                 match with_timeout(self.second_copy(&name)).await {
+                    // The agent would have woken it, and may now put its resource on it.
+                    Ok(Some(_)) if self.guard.has_activator(&name) && self.guard.is_agent_starting() => {
+                        self.leave_to_agent(&name).await;
+                    }
                     // A unit's start may have run `systemctl start` for a later resource, which the DC has yet to ask for.
                     Ok(Some(_)) if self.guard.is_any_starting() => {}
                     Ok(Some(_)) => suspects.confirm(&name, Instant::now()),
-                    Ok(None) => suspects.clear(&name, Instant::now()),
+                    Ok(None) => {
+                        self.guard.set_stopped_once(&name, false);
+                        suspects.clear(&name, Instant::now());
+                    }
                     Err(error) => tracing::debug!("Cannot look at {name}: {}", bus::error_text(&error)),
                 }
             }

@@ -36,6 +36,8 @@ pub(super) struct Guard {
     /// The starts of all resources, and (below) of those that are no units.
     starts: Mutex<Starts>,
     agent_starts: Mutex<Starts>,
+    /// Has one further reference for each action of those that is running.
+    agent_calls: Arc<()>,
     has_returned: Notify,
 }
 
@@ -70,6 +72,7 @@ pub(super) struct Known {
     pub path: String,
     /// Its parts and activators.
     pub ties: Vec<String>,
+    pub has_activator: bool,
 }
 
 /// A unit gets its link once it is configured and known, unless it is tied to one that is not configured.
@@ -79,6 +82,8 @@ struct Candidates {
     configured: BTreeMap<String, String>,
     /// The known units that have just become configured, as at the end of maintenance.
     returned: BTreeSet<String>,
+    /// The second copies that were stopped, and have not been seen inactive since.
+    stopped_once: BTreeSet<String>,
     /// The units whose state on this node is known, so that each has its permit if it runs. The cluster leaves a unit alone on a
     /// node where it does not probe it (`resource-discovery`), and there it may serve another purpose.
     known: BTreeMap<String, Known>,
@@ -126,8 +131,8 @@ fn remove(file: &Path) -> bool {
 
 impl Guard {
     pub fn under(root: PathBuf) -> Arc<Guard> {
-        let (candidates, starts, agent_starts, has_returned) = Default::default();
-        Arc::new(Guard { root, candidates, starts, agent_starts, has_returned })
+        let (candidates, starts, agent_starts, agent_calls, has_returned) = Default::default();
+        Arc::new(Guard { root, candidates, starts, agent_starts, agent_calls, has_returned })
     }
 
     /// Guards these units and no others. Each has the name that its resource gives it. Returns the units whose drop-ins have changed.
@@ -137,7 +142,7 @@ impl Guard {
         // An executor that has died during a start has left this permit.
         self.close(&locked(&self.starts));
         let mut candidates = locked(&self.candidates);
-        let Candidates { configured, returned, known } = &mut *candidates;
+        let Candidates { configured, returned, known, .. } = &mut *candidates;
         returned.extend(
             units.keys().filter(|unit| known.contains_key(*unit) && !configured.contains_key(*unit)).cloned(),
         );
@@ -252,6 +257,26 @@ impl Guard {
     /// The same for the resources that are no units.
     pub fn is_agent_starting(&self) -> bool {
         locked(&self.agent_starts).is_recent()
+    }
+
+    /// Returns a token that an action of such a resource holds while it runs.
+    pub fn agent_call(&self) -> Arc<()> {
+        Arc::clone(&self.agent_calls)
+    }
+
+    /// Whether such a resource may have started a unit just now. Any action can wake a service through its socket, as `docker inspect` does.
+    pub fn may_be_for_agent(&self, unit: &str) -> bool {
+        self.is_agent_starting() || self.has_activator(unit) && Arc::strong_count(&self.agent_calls) > 1
+    }
+
+    pub fn has_activator(&self, unit: &str) -> bool {
+        locked(&self.candidates).known.get(unit).is_some_and(|known| known.has_activator)
+    }
+
+    /// Notes the stop of a second copy, or with `false` its end. Returns whether it had been stopped before.
+    pub fn set_stopped_once(&self, unit: &str, is_stopped: bool) -> bool {
+        let units = &mut locked(&self.candidates).stopped_once;
+        if is_stopped { !units.insert(unit.to_owned()) } else { units.remove(unit) }
     }
 
     /// Whether the package's file is there. An installation under a prefix lacks it, as does a trial cluster.

@@ -204,6 +204,11 @@ impl Units {
         if let Some(other) = self.bystander_of(&unit).await? {
             return Ok(failed(format!("the stop of systemd unit {name} would also stop {other}")));
         }
+        if self.guard.has_activator(name) && self.guard.set_stopped_once(name, true) {
+            return Ok(failed(format!(
+                "systemd unit {name} was started again by its socket or path, which is no resource"
+            )));
+        }
         let verdict = self.stop_with_jobs(&unit, end_of_wait).await?;
         // Its socket would fail at the unit's start limit. The call fails for a unit that is not loaded, which has no count.
         let _ = self.bus.reset_failed(name).await;

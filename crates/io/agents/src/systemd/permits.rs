@@ -8,6 +8,7 @@ use super::{Units, drop_in, full_name, is_name};
 use crate::{Boxed, Standard};
 use model::unit::Presence;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 fn is_trigger(unit: &Unit) -> bool {
     [".timer", ".socket", ".path"].iter().any(|suffix| unit.name().ends_with(suffix))
@@ -39,6 +40,11 @@ impl Units {
     pub(crate) fn opening_for(&self, action: &str, standard: Standard) -> Option<Opening> {
         let is_start = matches!(action, "start" | "promote" | "migrate_from");
         (is_start && self.guard.is_installed()).then(|| self.guard.open(standard != Standard::Systemd))
+    }
+
+    /// Counts an action for as long as the result exists, unless it is a unit's.
+    pub(crate) fn count_agent_call(&self, standard: Standard) -> Option<Arc<()>> {
+        (standard != Standard::Systemd).then(|| self.guard.agent_call())
     }
 
     /// Notes that the cluster runs a unit here. Returns whether that could be recorded.
@@ -77,7 +83,12 @@ impl Units {
 
     /// Guards a unit whose permit is up to date, if the configuration wants that and its parts allow it.
     pub(super) fn adopt(&self, unit: &Unit, parts: Parts) {
-        let known = Known { path: unit.path().to_owned(), ties: [parts.names, parts.activators].concat() };
+        let has_activator = !parts.activators.is_empty();
+        let known = Known {
+            path: unit.path().to_owned(),
+            ties: [parts.names, parts.activators].concat(),
+            has_activator,
+        };
         if self.guard.adopt(unit.name(), known) {
             self.reload_later(unit.name());
         }

@@ -27,9 +27,9 @@ pub(super) fn alters_resources(change: &Element) -> bool {
 }
 
 /// Returns the units of which every resource is managed, and is meant to run once. A clone's unit, such as a time or storage daemon,
-/// does no harm on a further node, and the node may need it before the cluster starts. Each has the ID of one of its resources.
-pub(super) fn of(cluster: &Cluster) -> BTreeMap<String, String> {
-    let (mut guarded, mut exempt) = (BTreeMap::new(), BTreeSet::new());
+/// does no harm on a further node, and the node may need it before the cluster starts. Each has the IDs of its resources.
+pub(super) fn of(cluster: &Cluster) -> BTreeMap<String, Vec<String>> {
+    let (mut guarded, mut exempt) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
     for resource in &cluster.resources {
         let Some(agent) = resource.agent.as_ref().filter(|agent| is_unit_class(&agent.class)) else {
             continue;
@@ -40,7 +40,7 @@ pub(super) fn of(cluster: &Cluster) -> BTreeMap<String, String> {
         // Only with its suffix does a template stand for its instance `pacemaker`.
         let unit = agent.name.strip_suffix(".service").filter(|it| !it.ends_with('@')).unwrap_or(&agent.name);
         if is_guarded {
-            guarded.insert(unit.to_owned(), resource.id.to_string());
+            guarded.entry(unit.to_owned()).or_default().push(resource.id.to_string());
         } else {
             exempt.insert(unit);
         }

@@ -32,8 +32,8 @@ pub(super) struct WatchConfig {
     overrides: BTreeMap<String, WatchOverride>,
     supervised: BTreeMap<String, Supervision>,
     has_units: bool,
-    /// A resource's ID for each guarded unit.
-    guarded: BTreeMap<String, String>,
+    /// The IDs of each guarded unit's resources.
+    guarded: BTreeMap<String, Vec<String>>,
     /// IDs of the `<nvpair>` elements for which [`is_override`] holds.
     override_ids: BTreeSet<String>,
     /// The time after which a rule may change the result.
@@ -97,8 +97,8 @@ impl WatchConfig {
         !self.has_unmanaged && !self.is_in_maintenance(site)
     }
 
-    pub fn resource_of(&self, unit: &str) -> Option<&str> {
-        self.guarded.get(unit).map(String::as_str)
+    pub fn resources_of(&self, unit: &str) -> Option<&[String]> {
+        self.guarded.get(unit).map(Vec::as_slice)
     }
 
     pub fn policy_for(&self, site: &Site) -> WatchPolicy {

@@ -28,9 +28,9 @@ impl WatchPolicies {
         self.deadline
     }
 
-    /// Returns a resource for each of these units that is guarded.
+    /// Returns the resources of those of these units that are guarded.
     pub fn resources_of(&self, units: &BTreeSet<String>) -> BTreeSet<String> {
-        units.iter().filter_map(|unit| self.config.as_ref()?.resource_of(unit)).map(str::to_owned).collect()
+        units.iter().filter_map(|unit| self.config.as_ref()?.resources_of(unit)).flatten().cloned().collect()
     }
 
     /// Whether the configuration is known, and leaves nothing on this executor's node to an administrator.
