@@ -55,6 +55,11 @@ impl LabPaths {
         Ok(LabPaths::new(&self.folder, &format!("{}-{number}", self.name))?.with_release(self.release))
     }
 
+    /// The paths of the lab in which Pacemaker runs beside this one.
+    pub fn control(&self) -> Result<LabPaths> {
+        self.sibling(0)
+    }
+
     /// Returns the arguments that run the subcommand `what` for this lab.
     pub fn arguments(&self, what: &str) -> Vec<String> {
         let folder = self.folder.display().to_string();

@@ -12,7 +12,9 @@ mod grammar;
 mod instances;
 mod pair;
 mod steps;
+mod twins;
 mod values;
+mod vendors;
 
 use crate::release::Release;
 use crate::runner::{Cell, Results, Runner, Slot, verdict};
@@ -53,19 +55,25 @@ pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
         !runner.stack.is_debian(),
         "the twin always runs Debian's Pacemaker; --stack selects Systole's package"
     );
-    if options.replay.is_empty() {
-        return runner
-            .run([Cell::new(format!("seed-{}", options.seed), |slot| run_seed(runner, slot, options))]);
+    let mut cells = vec![Cell::new("edits", |slot| match options.replay.as_slice() {
+        [] => run_seed(runner, slot, options),
+        files => replay_files(runner, slot, files),
+    })];
+    // The others need large images.
+    if runner.arguments.has_patterns() || runner.arguments.list {
+        cells.extend(vendors::cells(runner));
     }
-    runner.run([Cell::new("replay", |slot| {
-        let mut problems = Vec::new();
-        for file in &options.replay {
-            let round = replay_file(fresh_pair(runner, slot, Pace::Careful)?, file)?;
-            println!("{}:\n{}", file.display(), round.report());
-            problems.extend(round.differs().then(|| format!("{} differs", file.display())));
-        }
-        verdict(String::new(), problems)
-    })])
+    runner.run(cells)
+}
+
+fn replay_files(runner: &Runner, slot: &mut Slot, files: &[PathBuf]) -> Result<String> {
+    let mut problems = Vec::new();
+    for file in files {
+        let round = replay_file(fresh_pair(runner, slot, Pace::Careful)?, file)?;
+        println!("{}:\n{}", file.display(), round.report());
+        problems.extend(round.differs().then(|| format!("{} differs", file.display())));
+    }
+    verdict(String::new(), problems)
 }
 
 /// Returns the clusters in their first state. They boot again only if they do not reach it.
@@ -156,11 +164,11 @@ fn summary(all: &[Taken]) -> String {
 }
 
 fn draw_round(pair: &mut Pair, rng: &mut Rng, most: usize) -> Result<Round> {
-    let version = pair.systole.cib().attr("validate-with").context("the CIB names no schema")?;
+    let version = pair.systole().cib().attr("validate-with").context("the CIB names no schema")?;
     let grammar = Grammar::new(version.parse()?)?;
     let (mut round, mut subject) = (Round::default(), String::new());
     while round.0.len() < most && !round.has_ended() {
-        let configuration = pair.systole.configuration()?;
+        let configuration = pair.systole().configuration()?;
         let mut values = Values { grammar: &grammar, configuration: &configuration, rng };
         if edits::primitives(&configuration).all(|primitive| primitive.id() != Some(&subject)) {
             subject = values.id_of(&["primitive"]);

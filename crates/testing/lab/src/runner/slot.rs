@@ -5,7 +5,7 @@ use crate::handle::Lab;
 use crate::paths::LabPaths;
 use anyhow::{Context, Result};
 use std::any::Any;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 pub struct Slot {
     paths: LabPaths,
@@ -75,7 +75,7 @@ impl Slot {
     pub fn keep_evidence(&mut self) {
         let keep = || {
             std::fs::create_dir_all(&self.folder)?;
-            self.cluster.as_ref().map_or(Ok(()), |_| Lab::new(self.paths.clone()).keep_evidence(&self.folder))
+            self.cluster.as_ref().map_or(Ok(()), |_| keep_labs(&self.paths, &self.folder))
         };
         self.evidence.get_or_insert_with(keep);
     }
@@ -103,4 +103,15 @@ impl Slot {
     pub(super) fn has_failed_set_up(&self) -> bool {
         self.is_setting_up
     }
+}
+
+/// Saves the evidence of a lab, and in a subfolder that of its control, if it has one.
+fn keep_labs(paths: &LabPaths, folder: &Path) -> Result<()> {
+    Lab::new(paths.clone()).keep_evidence(folder)?;
+    let (control, folder) = (Lab::new(paths.control()?), folder.join("pacemaker"));
+    if control.nodes().is_err() {
+        return Ok(());
+    }
+    std::fs::create_dir_all(&folder)?;
+    control.keep_evidence(&folder)
 }

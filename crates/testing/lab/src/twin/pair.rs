@@ -5,10 +5,11 @@ use super::calls::{Call, anywhere, lasting};
 use super::cluster::{Cluster, Effect, first_configuration};
 use super::comparison;
 use super::instances::{self, Improvement, Instances};
+use super::twins::Twins;
 use crate::paths::LabPaths;
 use crate::plan::{self, Step};
 use crate::stack::Stack;
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Result, ensure};
 use std::time::Duration;
 use xml::Element;
 
@@ -55,53 +56,44 @@ impl Taken {
 }
 
 pub struct Pair {
-    pub systole: Cluster,
-    pacemaker: Cluster,
+    clusters: Twins<Cluster>,
     /// Those of Systole and of Pacemaker.
     instances: [Instances; 2],
 }
 
 impl Pair {
     pub fn boot(paths: &LabPaths, stack: &Stack) -> Result<Pair> {
-        let systole = Cluster::boot(paths, stack)?;
-        let pacemaker = Cluster::boot(&paths.sibling(0)?, &stack.debian())?;
-        Ok(Pair { systole, pacemaker, instances: Default::default() })
+        Ok(Pair { clusters: Twins::boot(paths, stack, Cluster::boot)?, instances: Default::default() })
+    }
+
+    pub fn systole(&self) -> &Cluster {
+        &self.clusters.systole
     }
 
     pub fn start(&mut self) -> Result<()> {
-        self.both(Cluster::start).map(drop)
-    }
-
-    /// Returns the results under Systole and under Pacemaker.
-    fn both<T: Send>(&mut self, work: impl Fn(&mut Cluster) -> Result<T> + Sync) -> Result<(T, T)> {
-        std::thread::scope(|scope| {
-            let theirs = scope.spawn(|| work(&mut self.pacemaker));
-            let ours = work(&mut self.systole);
-            let theirs = theirs.join().map_err(|_| anyhow!("a thread panicked"))?;
-            Ok((ours.context("under Systole")?, theirs.context("under Pacemaker")?))
-        })
+        self.clusters.both(Cluster::start).map(drop)
     }
 
     /// Brings both clusters to the state in which each round begins.
     pub fn reset(&mut self, pace: Pace) -> Result<()> {
-        let (mut ours, mut theirs) = self.both(|cluster| cluster.reset(pace.quiet()))?;
+        let (mut ours, mut theirs) = self.clusters.both(|cluster| cluster.reset(pace.quiet()))?;
         self.instances = Default::default();
         let differences = self.compare(&mut ours, &mut theirs)?.differences;
         ensure!(differences.is_empty(), "the first configuration: {}", differences.join("\n"));
-        let is_loaded = self.systole.configuration()? == first_configuration()?;
+        let is_loaded = self.clusters.systole.configuration()? == first_configuration()?;
         ensure!(is_loaded, "the first configuration was not loaded");
         Ok(())
     }
 
     pub fn take(&mut self, step: &str, pace: Pace) -> Result<Taken> {
-        let (old_cib, old) = (self.systole.cib().clone(), self.systole.configuration()?);
-        let (mut ours, mut theirs) = self.both(|cluster| cluster.take(step, pace.quiet()))?;
+        let (old_cib, old) = (self.clusters.systole.cib().clone(), self.clusters.systole.configuration()?);
+        let (mut ours, mut theirs) = self.clusters.both(|cluster| cluster.take(step, pace.quiet()))?;
         let mut taken = self.compare(&mut ours, &mut theirs)?;
-        let new = self.systole.configuration()?;
+        let new = self.clusters.systole.configuration()?;
         let has_plan = |cib: &Element| new != old && comparison::went_as_assumed(&old_cib, cib, &ours.calls);
         let mut planned = None;
         if ours.cib.as_ref().is_some_and(has_plan) {
-            planned = Some(plan::planned(&self.systole.plan(&old_cib, &new)?));
+            planned = Some(plan::planned(&self.clusters.systole.plan(&old_cib, &new)?));
         }
         let with_plan =
             |planned: Option<Vec<Step>>, calls: &[Call]| comparison::with_plan(planned?, calls, [&old, &new]);
@@ -137,10 +129,10 @@ impl Pair {
     fn compare(&mut self, ours: &mut Effect, theirs: &mut Effect) -> Result<Taken> {
         if ours.cib.is_some() && theirs.cib.is_some() && !comparison::with_pacemaker(ours, theirs).is_empty()
         {
-            self.systole.settle(ours, Pace::Careful.quiet())?;
-            self.pacemaker.settle(theirs, Pace::Quick.quiet())?;
+            self.clusters.systole.settle(ours, Pace::Careful.quiet())?;
+            self.clusters.pacemaker.settle(theirs, Pace::Quick.quiet())?;
         }
-        let configuration = self.systole.configuration()?;
+        let configuration = self.clusters.systole.configuration()?;
         let our_calls = self.instances[0].follow(&ours.calls, &configuration);
         let their_calls = self.instances[1].follow(&theirs.calls, &configuration);
         let (calls, mut improvement) = instances::corrected(&our_calls, &their_calls);
