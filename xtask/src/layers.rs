@@ -145,7 +145,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("rng", ""),
     ("fuzz_targets", "model xml cib messages rules rng sys"),
     ("checker", "xml rng"),
-    ("lab", "model xml cib node-state checker dev-support rng"),
+    ("lab", "process-table model xml cib node-state checker dev-support rng"),
     ("bench", "process-table model xml cib scheduler dev-support lab witness-server witness-store"),
     ("conformance", "model xml cib scheduler tools dev-support rng migrate"),
     (

@@ -122,6 +122,8 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "cargo xtask lab storm --changes --minutes 30 created witness",
             "cargo xtask lab storm first-cluster --episode 'typo@idle cord@serving'",
             "cargo xtask lab twin --seed 7 --edits 100",
+            "cargo xtask lab twin package --jobs 2",
+            "cargo xtask lab twin nginx --steps hook,standby",
             "cargo xtask lab up debian debian debian --disk 200",
             "cargo xtask lab wait",
             "cargo xtask release-check --list",

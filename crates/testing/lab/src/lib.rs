@@ -154,7 +154,7 @@ enum Action {
     Soak(Suite<soak::Options>),
     /// Inject random faults; `systole history` must match what happens
     DayTwo(Suite<day_two::Options>),
-    /// Make the same random edits under Pacemaker and Systole; the agents' calls must match each other and `systole plan`
+    /// Make the same random edits, or run the same packages' services, under Pacemaker and Systole, and compare the effects
     Twin(Suite<twin::Options>),
     /// Inject faults into random configurations; the agents' trace must keep their constraints
     Constraints(Suite<constraints::Options>),

@@ -3,6 +3,7 @@
 //!
 //! This file runs the rounds. `steps` draws their commands, with `edits` from the schema's `grammar` and with `values`. The `pair` of
 //! clusters takes them, and `comparison` judges the agents' `calls`, apart from the improvements in `instances`.
+//! The cells of `packages` and `vendors` run other people's services and agents, on `twins` of their own.
 
 mod calls;
 mod cluster;
@@ -10,6 +11,7 @@ mod comparison;
 mod edits;
 mod grammar;
 mod instances;
+mod packages;
 mod pair;
 mod steps;
 mod twins;
@@ -33,7 +35,7 @@ const ROUND_STEPS: usize = 16;
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// Selects the edits
+    /// Selects the edits, and the order of the steps with a package
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// The number of edits and commands
@@ -48,6 +50,9 @@ pub struct Options {
     /// Take the steps in this file instead, one in each line; can be repeated
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seed", "edits", "minutes", "round"])]
     replay: Vec<PathBuf>,
+    /// Take only these steps with a package, in this order
+    #[arg(long, value_name = "STEP,...", value_delimiter = ',', value_parser = packages::step_named)]
+    steps: Vec<&'static packages::Step>,
 }
 
 pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
@@ -61,6 +66,7 @@ pub fn run(runner: &Runner, options: &Options) -> Result<Results> {
     })];
     // The others need large images.
     if runner.arguments.has_patterns() || runner.arguments.list {
+        cells.extend(packages::cells(runner, options.seed, &options.steps)?);
         cells.extend(vendors::cells(runner));
     }
     runner.run(cells)

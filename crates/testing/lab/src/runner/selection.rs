@@ -36,24 +36,28 @@ impl Arguments {
         let names = BTreeSet::from_iter(cells.iter().map(&name));
         ensure!(!names.is_empty(), "these options leave no cell");
         ensure!(names.len() == cells.len(), "two cells have the same name");
-        let complete = BTreeSet::from_iter(names.iter().flat_map(|name| name.split('/')));
-        let matches = |name: &str, pattern: &str| {
-            // A complete part selects only itself, even if it is the beginning of another.
-            let has = |part| {
-                name.split('/').any(|own| own == part || !complete.contains(part) && own.starts_with(part))
-            };
-            !pattern.is_empty() && pattern.split_terminator('/').all(has)
-        };
-        let patterns = || self.patterns.iter().chain(&self.only);
-        for pattern in patterns() {
+        for pattern in self.patterns.iter().chain(&self.only) {
             ensure!(
-                names.iter().any(|name| matches(name, pattern)),
+                names.iter().any(|name| matches(name, pattern, &names)),
                 "'{pattern}' selects no cell; --list shows them"
             );
         }
-        cells.retain(|cell| !self.has_patterns() || patterns().any(|pattern| matches(&name(cell), pattern)));
+        cells.retain(|cell| self.selects(&name(cell), &names));
         Ok(cells)
     }
+
+    /// Whether a cell is selected among those with these names.
+    pub fn selects(&self, name: &str, names: &BTreeSet<String>) -> bool {
+        !self.has_patterns()
+            || self.patterns.iter().chain(&self.only).any(|pattern| matches(name, pattern, names))
+    }
+}
+
+fn matches(name: &str, pattern: &str, names: &BTreeSet<String>) -> bool {
+    // A complete part selects only itself, even if it is the beginning of another.
+    let is_complete = |part| names.iter().flat_map(|name| name.split('/')).any(|own| own == part);
+    let has = |part| name.split('/').any(|own| own == part || own.starts_with(part) && !is_complete(part));
+    !pattern.is_empty() && pattern.split_terminator('/').all(has)
 }
 
 /// Returns a command line without the arguments that change neither the cells nor their steps.

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use xml::Element;
 
 /// No node is ever lost here, so a busy host must not look like that.
-const TOKEN_MS: u32 = 10_000;
+pub const TOKEN_MS: u32 = 10_000;
 /// A cluster that is not idle after this time, or after so many calls, counts as restless.
 const STEP_TIMEOUT: Duration = Duration::from_secs(30);
 const CALLS_MAX: usize = 200;
