@@ -32,6 +32,7 @@ const CHECKS: &[(&str, &str)] = &[
     ("change-over", "cargo xtask lab change-over --jobs JOBS"),
     ("procedures", "cargo xtask lab procedures --jobs JOBS"),
     ("twin", "cargo xtask lab twin"),
+    ("twin-packages", "cargo xtask lab twin package --jobs JOBS"),
     ("storm", "cargo xtask lab storm --jobs JOBS"),
     ("tour", "cargo xtask lab tour --jobs JOBS"),
     ("tour-services", "cargo xtask lab tour --services --jobs JOBS"),
