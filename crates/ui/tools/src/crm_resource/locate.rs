@@ -74,7 +74,10 @@ pub(super) fn show(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Fa
     let (id, _) = site.resource()?;
     let requested = site.requested();
     let places = places(&site.cluster, id, requested);
-    for node in being_probed(&site.cluster, id) {
+    // An agent that asks during its probe would be warned of itself, in a line that Pacemaker does not print.
+    let is_agent = std::env::var_os("OCF_RESOURCE_INSTANCE").is_some();
+    let probed = if is_agent { Vec::new() } else { being_probed(&site.cluster, id) };
+    for node in probed {
         // Without this warning, the resource would appear to be stopped on this node.
         out.error(format_args!(
             "resource {requested} may be running on {node}: its probe is pending, and there is no other history"
