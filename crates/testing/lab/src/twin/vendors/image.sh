@@ -13,6 +13,12 @@ mkdir $folder/tools
 for tool in attrd_updater cibadmin crm_attribute crm_master crm_mon crm_node crm_resource crmadmin; do
     ln -s $folder/tool.sh $folder/tools/$tool
 done
+# SAPInstance lists all unit files in each call, which would take most of the CPU time.
+install /dev/stdin $folder/tools/systemctl << 'END'
+#!/bin/sh
+[ "$*" != list-unit-files ] || set -- "$1" 'SAP*'
+exec /usr/bin/systemctl "$@"
+END
 
 # The agent starts an instance's sapstartsrv by its unit, as with SAP's current kernels.
 for instance in ASCS00 ERS10; do

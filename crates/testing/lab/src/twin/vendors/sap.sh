@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 # A mock of SAP's central services, ASCS00, and their enqueue replicator, ERS10. As with SAP's first enqueue server, the table of
-# locks survives only if ASCS00 starts on the node where ERS10 runs, which then ends.
+# locks survives only if ASCS00 starts on the node where ERS10 runs. The real ERS10 then ends; this one waits for its stop,
+# which a monitor would race with.
 #
 # A running instance holds a lock on its file in /lab/state, which a power cut releases too.
 read -r node < /proc/sys/kernel/hostname
@@ -18,7 +19,6 @@ start() {
         note ERS10 starts
     elif runs ERS10 "$node"; then
         note ASCS00 starts with its locks
-        systemctl stop sap-ERS10
     else
         note ASCS00 starts without locks
     fi
