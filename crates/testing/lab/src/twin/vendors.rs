@@ -56,7 +56,11 @@ fn run(runner: &Runner, slot: &mut Slot, vendors: &'static [Vendor], steps: &[St
     let (mut calls, mut answers, mut problems) = (0, 0, Vec::new());
     // On a new cluster, the first step compares the start.
     for step in [Step::Wait].iter().chain(steps) {
-        let (ours, theirs) = twins.both(|cluster| cluster.take(*step)).context(step.name())?;
+        let (ours, mut theirs) = twins.both(|cluster| cluster.take(*step)).context(step.name())?;
+        // Pacemaker begins to start what it has forgotten, until its probe returns. See docs/internals/differences.md.
+        if matches!(step, Step::CleanUp) {
+            theirs.drop_unfounded_notifications();
+        }
         calls += ours.calls();
         answers += ours.answers();
         problems.extend(ours.differences(&theirs).iter().map(|text| format!("{}: {text}", step.name())));

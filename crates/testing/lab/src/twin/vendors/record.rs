@@ -132,6 +132,13 @@ impl Record {
         }
     }
 
+    /// Forgets the notifications of a start if nothing has started.
+    pub fn drop_unfounded_notifications(&mut self) {
+        if self.all_calls().all(|call| !call.title.starts_with("start")) {
+            self.calls.values_mut().for_each(|calls| calls.retain(|call| call.title != "pre-start"));
+        }
+    }
+
     fn all_calls(&self) -> impl Iterator<Item = &Call> {
         self.calls.values().flatten().chain(self.monitors.values())
     }
@@ -216,6 +223,17 @@ mod tests {
             ["start of db on node1\n  Systole:   OCF_RESKEY_a=1\n  Pacemaker: OCF_RESKEY_a=2"]
         );
         assert_eq!(differences(&[("start 0", &start.1.replace("member", "lost"))]).len(), 1);
+    }
+
+    #[test]
+    fn only_the_notification_of_a_start_that_does_not_follow_is_unfounded() {
+        let variables = "export OCF_RESKEY_CRM_meta_notify_type='pre'\nexport OCF_RESKEY_CRM_meta_notify_operation='start'";
+        let remaining = |next| {
+            let mut record = record(&[("notify 0", variables), (next, "")]);
+            record.drop_unfounded_notifications();
+            record.calls()
+        };
+        assert_eq!((remaining("monitor 8"), remaining("start 1")), (1, 2));
     }
 
     #[test]
