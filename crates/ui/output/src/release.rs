@@ -109,7 +109,7 @@ impl Release {
         if self.version >= [2, 1, 7] { "\n" } else { " \n" }
     }
 
-    /// `crm_attribute` escapes values, and leaves no empty field for a missing ID.
+    /// `crm_attribute` and `attrd_updater` escape values, and the former leaves no empty field for a missing ID.
     pub fn has_compact_attributes(self) -> bool {
         self.version >= [2, 1, 8]
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `attrd_updater`: queries and updates node attributes through the attribute manager.
 
+use crate::crm_attribute::on_one_line;
 use cib_client::attributes;
 use clap::Parser;
 use diagnostics::Failure;
@@ -250,11 +251,9 @@ struct NodeValue<'a> {
 
 impl Message for NodeValue<'_> {
     fn text(&self, _quiet: bool) -> String {
-        // Use XML escaping so that a value cannot be mistaken for another field.
-        let line = Element::new("v").with_attr("name", self.name).with_attr("host", self.host);
-        let line = line.with_attr("value", self.value).to_string();
-        let fields = line.strip_prefix("<v ").and_then(|rest| rest.strip_suffix("/>")).unwrap_or(&line);
-        format!("{fields}\n")
+        let NodeValue { name, host, value } = self;
+        let value = if output::release().has_compact_attributes() { &on_one_line(value) } else { *value };
+        format!("name=\"{name}\" host=\"{host}\" value=\"{value}\"\n")
     }
 
     fn entries(&self) -> Vec<Entry> {
@@ -309,7 +308,7 @@ mod tests {
         let (body, code, out, _) = run_with(&["-n", "ping", "-Q", "-A"], Ok(answer.clone()));
         assert_eq!(body, Some(Body::Query { name: Some("ping".into()), host: None }));
         let lines =
-            "name=\"ping\" host=\"node1\" value=\"a&quot;b\"\nname=\"ping\" host=\"node2\" value=\"\"\n";
+            "name=\"ping\" host=\"node1\" value=\"a\\\"b\"\nname=\"ping\" host=\"node2\" value=\"\"\n";
         assert_eq!((code, &*out), (0, lines));
         let (_, _, report, _) = run_with(&["-n", "ping", "-A", "--output-as=xml"], Ok(answer.clone()));
         let entry = "\n  <attribute name=\"ping\" value=\"a&quot;b\" host=\"node1\"/>\n";
@@ -318,6 +317,15 @@ mod tests {
         let (_, code, _, err) = run_with(&["-n", "x"], Ok(none));
         assert_eq!(code, 78);
         assert_eq!(err, "attrd_updater: Could not query value of x: attribute does not exist\n");
+    }
+
+    /// The agent of SQL Server stores two lines in one value.
+    #[test]
+    fn values_are_escaped_as_by_crm_attribute() {
+        let values = vec![("node1".to_owned(), Some("a<b&c>\"d\te\nf".to_owned()))];
+        let answer = QueryReply { name: Some("t".to_owned()), values }.to_xml();
+        let (_, _, out, _) = run_with(&["-n", "t", "-Q"], Ok(answer));
+        assert_eq!(out.trim_end(), r#"name="t" host="node1" value="a<b&c>\"d\te\nf""#);
     }
 
     #[test]

@@ -12,7 +12,7 @@ mod request;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use perform::{ToolEnvironment, perform, transient_attributes, with_surroundings};
+pub(crate) use perform::{ToolEnvironment, on_one_line, perform, transient_attributes, with_surroundings};
 pub(crate) use request::{Command, Request};
 
 use crate::option_list::OptionList;

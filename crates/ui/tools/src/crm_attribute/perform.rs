@@ -303,6 +303,6 @@ impl Message for Shown {
 }
 
 /// Escapes a value so that it cannot be mistaken for another line or field.
-fn on_one_line(value: &str) -> String {
+pub(crate) fn on_one_line(value: &str) -> String {
     value.replace('"', "\\\"").replace('\n', "\\n").replace('\r', "\\r").replace('\t', "\\t")
 }
