@@ -10,6 +10,7 @@ use crate::stack::Stack;
 use crate::tour::testbed::{SETTLE_TIMEOUT, Testbed};
 use crate::tour::workload::UNTRACED;
 use crate::twin::values::NODES;
+use crate::web_cluster::LOAD_INTERVAL;
 use anyhow::{Context, Result, ensure};
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
@@ -97,8 +98,10 @@ impl Cluster {
         script += &format!(
             "CIB_file={INSIDE}/cib.xml cibadmin --query --scope configuration | cibadmin --replace --scope configuration --xml-pipe"
         );
-        self.testbed.until_run(NODES[0], "crm_attribute -n dc-deadtime -v 2s", |_| true)?;
         self.testbed.until_online()?;
+        // The machines see the load of the host. One action at a time would keep Db2's primary waiting for its standby.
+        self.testbed.run(NODES[0], "crm_attribute -n load-threshold -v 100000%")?;
+        std::thread::sleep(LOAD_INTERVAL);
         self.testbed.until_idle(SETTLE_TIMEOUT)?;
         self.testbed.run(NODES[0], &script).map(drop)
     }

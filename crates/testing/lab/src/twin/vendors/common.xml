@@ -4,8 +4,6 @@
     <cluster_property_set id="cib-bootstrap-options">
       <!-- A node that rebooted would return in the middle of the recovery, at another point under each stack. -->
       <nvpair id="fence-action" name="stonith-action" value="off"/>
-      <!-- The machines see the load of the host. Under its limit of one action, the actions would take turns by chance. -->
-      <nvpair id="load-threshold" name="load-threshold" value="100000%"/>
       <nvpair id="node-action-limit" name="node-action-limit" value="8"/>
     </cluster_property_set>
   </crm_config>

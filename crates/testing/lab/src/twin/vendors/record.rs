@@ -22,7 +22,7 @@ pub struct Record {
     calls: BTreeMap<String, Vec<Call>>,
     /// For each resource on each node, the last recurring monitor, if no other call has followed it.
     monitors: BTreeMap<String, Call>,
-    /// The events of each application and of the power switch, and each node's transient attributes at the end.
+    /// The events of each application on each node, the fencing, and each node's transient attributes at the end.
     facts: BTreeMap<String, Vec<String>>,
 }
 
@@ -89,7 +89,7 @@ impl Record {
                     record.add_call(format!("{resource} on {node}"), Call::read(action, code, &file(name)?));
                 }
                 [_, node, "application", name, ref event @ ..] => {
-                    record.add_fact(name, format!("{node}: {}", event.join(" ").trim_end()));
+                    record.add_fact(&format!("{name} on {node}"), event.join(" ").trim_end().to_owned());
                 }
                 [_, _, "fenced", target, _, "done"] => record.add_fact("fencing", target.to_owned()),
                 _ => {}
@@ -108,9 +108,9 @@ impl Record {
         }
         self.monitors.remove(&subject);
         let calls = self.calls.entry(subject).or_default();
-        // A monitor goes on failing until it is cancelled, and a probe is repeated after an abort.
-        let is_check = call.title.starts_with("monitor") || call.title.starts_with("probe");
-        if !is_check || calls.last() != Some(&call) {
+        // A monitor goes on failing until it is cancelled, and an abort repeats a probe or the notification before an action.
+        let may_repeat = ["monitor", "probe", "pre-"].iter().any(|start| call.title.starts_with(start));
+        if !may_repeat || calls.last() != Some(&call) {
             calls.push(call);
         }
     }
@@ -245,7 +245,7 @@ mod tests {
         let ours = Record::read(trace, &xml::parse(status).unwrap(), |_| Ok(String::new())).unwrap();
         let expected = [
             ("fencing", "node2"),
-            ("sap", "node1: ASCS00 runs twice"),
+            ("sap on node1", "ASCS00 runs twice"),
             ("the attributes of node1", "runs_ers_NW1=1"),
         ];
         let expected =
