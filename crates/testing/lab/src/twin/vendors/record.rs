@@ -135,7 +135,9 @@ impl Record {
     /// Forgets the notifications of a start if nothing has started.
     pub fn drop_unfounded_notifications(&mut self) {
         if self.all_calls().all(|call| !call.title.starts_with("start")) {
-            self.calls.values_mut().for_each(|calls| calls.retain(|call| call.title != "pre-start"));
+            self.calls
+                .values_mut()
+                .for_each(|calls| calls.retain(|call| !call.title.starts_with("pre-start")));
         }
     }
 
@@ -229,7 +231,7 @@ mod tests {
     fn only_the_notification_of_a_start_that_does_not_follow_is_unfounded() {
         let variables = "export OCF_RESKEY_CRM_meta_notify_type='pre'\nexport OCF_RESKEY_CRM_meta_notify_operation='start'";
         let remaining = |next| {
-            let mut record = record(&[("notify 0", variables), (next, "")]);
+            let mut record = record(&[("notify 1", variables), (next, "")]);
             record.drop_unfounded_notifications();
             record.calls()
         };
