@@ -21,7 +21,13 @@ impl GuardedUnits {
     pub fn set(&mut self, names: BTreeSet<String>, report: impl Fn(BTreeSet<String>) + Send + 'static) {
         if !names.is_empty() && !std::mem::replace(&mut self.is_reporting, true) {
             let units = self.units.clone();
-            tokio::spawn(runtime::off_loop(async move { units.report_second_copies(report).await }));
+            // This never ends, and its timers must not outlive their runtime at the executor's exit.
+            std::thread::spawn(move || {
+                match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+                    Ok(runtime) => runtime.block_on(units.report_second_copies(report)),
+                    Err(error) => tracing::error!("Cannot notice second copies of systemd units: {error}"),
+                }
+            });
         }
         let (units, previous) = (self.units.clone(), self.last.take());
         self.last = Some(tokio::spawn(async move {

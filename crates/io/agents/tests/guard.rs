@@ -206,6 +206,8 @@ async fn a_copy_from_maintenance_is_reported_unless_a_probe_has_found_it() {
     assert_eq!(lab.unit("good", "monitor").await, ok());
     lab.guard(&names).await;
     reports.wait_for(|units| units == "many@1").await.unwrap();
+    let reason = lab.unit("many@1", END_COPY_ACTION).await.reason.unwrap();
+    assert!(reason.contains("was started in maintenance"), "it may be the only one: {reason}");
 }
 
 #[tokio::test]
@@ -218,10 +220,6 @@ async fn a_unit_that_an_agent_may_have_started_is_no_second_copy() {
     }
     assert_eq!(lab.unit("plain", END_COPY_ACTION).await.rc, OcfCode::UNKNOWN_ERROR);
     assert_eq!(*reports.borrow(), "");
-    lab.set_state("plain.service", "inactive").await;
-    while !lab.permitted().is_empty() {
-        tokio::task::yield_now().await;
-    }
 }
 
 #[tokio::test]

@@ -94,10 +94,9 @@ impl Units {
                 // The receiver is part of the same future.
                 let _ = sightings.send(Sighting { unit, is_beside_agent });
             }
-            // A query loads an inactive unit, which must not lead to the next one. One that has a trigger stays loaded.
+            // A query loads an inactive unit, which must not lead to the next one.
             let is_wanted = |path: &str, state: &str| {
-                let has_ended = matches!(state, "inactive" | "failed");
-                self.guard.watched(Some(path)).iter().any(|unit| !has_ended || self.guard.is_lent(unit))
+                !matches!(state, "inactive" | "failed") && !self.guard.watched(Some(path)).is_empty()
             };
             signal = signals.next(is_wanted).await;
         }
@@ -114,9 +113,6 @@ impl Units {
             }
             let before = suspects.reported.clone();
             for Sighting { unit, is_beside_agent } in seen {
-                if let Err(error) = with_timeout(self.end_loan(&unit)).await {
-                    tracing::warn!("Cannot look at {unit}: {}", bus::error_text(&error));
-                }
                 if suspects.open.insert(unit.clone()) && is_beside_agent {
                     self.leave_to_agent(&unit).await;
                 }
@@ -131,7 +127,7 @@ impl Units {
                     Ok(Some(_)) if self.guard.is_any_starting() => {}
                     Ok(Some(_)) => suspects.confirm(&name, Instant::now()),
                     Ok(None) => {
-                        self.guard.set_stopped_once(&name, false);
+                        self.guard.set_spared(&name, None);
                         suspects.clear(&name, Instant::now());
                     }
                     Err(error) => tracing::debug!("Cannot look at {name}: {}", bus::error_text(&error)),
@@ -144,6 +140,7 @@ impl Units {
     }
 
     /// systemd does not record who has asked for a start. If it was the agent, the end of that copy would fail its resource.
+    /// The permit outlasts the copy, since the agent's resource also needs the unit after an upgrade or a crash.
     async fn leave_to_agent(&self, name: &str) {
         let lend = async {
             let Some(unit) = self.second_copy(name).await? else { return Ok(false) };
@@ -157,14 +154,6 @@ impl Units {
             Ok(false) => {}
             Err(error) => tracing::warn!("Cannot look at {name}: {}", bus::error_text(&error)),
         }
-    }
-
-    /// A permit that was lent for an agent ends with that copy.
-    async fn end_loan(&self, name: &str) -> zbus::Result<()> {
-        if self.guard.is_lent(name) && self.bus.state(name).await?.presence() == Presence::Stopped {
-            self.guard.take_back(name, &self.bus.unit(name).await?.list("TriggeredBy").await?);
-        }
-        Ok(())
     }
 
     /// Returns a unit if it is a second copy.

@@ -49,6 +49,15 @@ pub(super) enum Permit {
     Lent,
 }
 
+/// The reason not to stop a second copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Spared {
+    /// An administrator may have moved the service here, so that it is the only one.
+    FromMaintenance,
+    /// It has been stopped, and its socket or path has started it again at once.
+    Revived,
+}
+
 #[derive(Debug, Default)]
 struct Starts {
     running: usize,
@@ -82,8 +91,8 @@ struct Candidates {
     configured: BTreeMap<String, String>,
     /// The known units that have just become configured, as at the end of maintenance.
     returned: BTreeSet<String>,
-    /// The second copies that were stopped, and have not been seen inactive since.
-    stopped_once: BTreeSet<String>,
+    /// The units that are only reported as second copies, until they are seen to be none.
+    spared: BTreeMap<String, Spared>,
     /// The units whose state on this node is known, so that each has its permit if it runs. The cluster leaves a unit alone on a
     /// node where it does not probe it (`resource-discovery`), and there it may serve another purpose.
     known: BTreeMap<String, Known>,
@@ -142,10 +151,11 @@ impl Guard {
         // An executor that has died during a start has left this permit.
         self.close(&locked(&self.starts));
         let mut candidates = locked(&self.candidates);
-        let Candidates { configured, returned, known, .. } = &mut *candidates;
+        let Candidates { configured, returned, known, spared } = &mut *candidates;
         returned.extend(
             units.keys().filter(|unit| known.contains_key(*unit) && !configured.contains_key(*unit)).cloned(),
         );
+        spared.extend(returned.iter().map(|unit| (unit.clone(), Spared::FromMaintenance)));
         *configured = units;
         self.has_returned.notify_one();
         let units = &candidates.configured;
@@ -207,10 +217,9 @@ impl Guard {
 
     /// Permits a unit, by its primary name. If that fails, it lifts the guard of `name`, which must not outweigh the cluster.
     pub fn permit(&self, id: &str, name: &str, permit: Permit) -> io::Result<()> {
-        let mut candidates = locked(&self.candidates);
         self.write_permit(id, permit).inspect_err(|error| {
             tracing::warn!("Not guarding systemd unit {name}, since its permit cannot be written: {error}");
-            candidates.known.remove(name);
+            locked(&self.candidates).known.remove(name);
             self.unlink(name);
         })
     }
@@ -221,15 +230,6 @@ impl Guard {
 
     pub fn is_lent(&self, id: &str) -> bool {
         fs::read(self.root.join(PERMITS).join(id)).is_ok_and(|text| text == LENT.as_bytes())
-    }
-
-    /// Removes a lent permit, unless one of these triggers lends it.
-    pub fn take_back(&self, id: &str, triggers: &[String]) {
-        // A start may be writing a permit.
-        let _writers = locked(&self.candidates);
-        if self.is_lent(id) && !triggers.iter().any(|trigger| self.is_permitted(trigger)) {
-            self.revoke(id);
-        }
     }
 
     pub fn revoke(&self, id: &str) {
@@ -273,10 +273,14 @@ impl Guard {
         locked(&self.candidates).known.get(unit).is_some_and(|known| known.has_activator)
     }
 
-    /// Notes the stop of a second copy, or with `false` its end. Returns whether it had been stopped before.
-    pub fn set_stopped_once(&self, unit: &str, is_stopped: bool) -> bool {
-        let units = &mut locked(&self.candidates).stopped_once;
-        if is_stopped { !units.insert(unit.to_owned()) } else { units.remove(unit) }
+    pub fn spared(&self, unit: &str) -> Option<Spared> {
+        locked(&self.candidates).spared.get(unit).copied()
+    }
+
+    pub fn set_spared(&self, unit: &str, reason: Option<Spared>) {
+        let spared = &mut locked(&self.candidates).spared;
+        spared.remove(unit);
+        spared.extend(reason.map(|reason| (unit.to_owned(), reason)));
     }
 
     /// Whether the package's file is there. An installation under a prefix lacks it, as does a trial cluster.

@@ -2,6 +2,7 @@
 //! Maps resource actions to systemd jobs, and unit states to OCF results.
 
 use super::bus::{self, JobEnd, Unit};
+use super::guard::Spared;
 use super::single_run::SingleRun;
 use super::{Units, drop_in, full_name, is_name};
 use crate::Boxed;
@@ -204,11 +205,16 @@ impl Units {
         if let Some(other) = self.bystander_of(&unit).await? {
             return Ok(failed(format!("the stop of systemd unit {name} would also stop {other}")));
         }
-        if self.guard.has_activator(name) && self.guard.set_stopped_once(name, true) {
-            return Ok(failed(format!(
-                "systemd unit {name} was started again by its socket or path, which is no resource"
-            )));
+        if let Some(spared) = self.guard.spared(name) {
+            let reason = match spared {
+                Spared::FromMaintenance => {
+                    "was started in maintenance: stop it, or run 'crm_resource --refresh' to keep it"
+                }
+                Spared::Revived => "was started again by its socket or path, which is no resource",
+            };
+            return Ok(failed(format!("systemd unit {name} {reason}")));
         }
+        self.guard.set_spared(name, self.guard.has_activator(name).then_some(Spared::Revived));
         let verdict = self.stop_with_jobs(&unit, end_of_wait).await?;
         // Its socket would fail at the unit's start limit. The call fails for a unit that is not loaded, which has no count.
         let _ = self.bus.reset_failed(name).await;

@@ -8,7 +8,7 @@ use model::check::Supervision;
 use model::{ExecStatus, Instant, OcfCode};
 use std::time::Duration;
 
-/// The time for which a mark keeps its reason. Each new one is a change of the CIB.
+/// The time for which a mark keeps its reason, unless its kind changes. Each new one is a change of the CIB.
 const REASON_LIFE: Duration = Duration::from_secs(60);
 
 /// What the runs of one monitor or check have shown.
@@ -80,7 +80,8 @@ impl Health {
 
     fn withhold(&mut self, failures: Option<(u32, Instant)>, mark: String, now: Instant) -> Judgement {
         if let Health::Doubtful(doubt) = self
-            && (doubt.mark.0 == mark || now.since(doubt.mark.1) < REASON_LIFE)
+            && (doubt.mark.0 == mark
+                || kind_of(&doubt.mark.0) == kind_of(&mark) && now.since(doubt.mark.1) < REASON_LIFE)
         {
             doubt.failures = failures;
             return Judgement::Withheld(None);
@@ -123,6 +124,11 @@ impl Health {
     pub fn failure(&self) -> Option<&Ended> {
         if let Health::Failing(failure) = self { Some(failure) } else { None }
     }
+}
+
+/// Returns the words of a mark that are ours. The analyses tell by them whether a check has never passed.
+fn kind_of(mark: &str) -> &str {
+    mark.split_once(": ").map_or(mark, |(kind, _)| kind)
 }
 
 fn reason_of(failure: &Ended) -> &str {
