@@ -54,7 +54,7 @@ pub(super) enum Permit {
 pub(super) enum Spared {
     /// An administrator may have moved the service here, so that it is the only one.
     FromMaintenance,
-    /// It has been stopped, and its socket or path has started it again at once.
+    /// The copy has been stopped, and its socket or path has started it again at once.
     Revived,
 }
 
@@ -74,12 +74,12 @@ impl Starts {
     }
 }
 
-/// What systemd says of a unit.
+/// A unit's identity and dependencies, as of its last probe or start.
 #[derive(Debug)]
 pub(super) struct Known {
     /// The D-Bus object, which is the same for all its names.
     pub path: String,
-    /// Its parts and activators.
+    /// The unit's parts and activators.
     pub ties: Vec<String>,
     pub has_activator: bool,
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 /// The time for which a mark keeps its reason, unless its kind changes. Each new one is a change of the CIB.
 const REASON_LIFE: Duration = Duration::from_secs(60);
 
-/// What the runs of one monitor or check have shown.
+/// The state of a service according to one monitor or check.
 #[derive(Debug, Default)]
 pub(super) enum Health {
     #[default]
@@ -31,11 +31,11 @@ pub(super) struct Doubt {
 
 /// The outcome of one run.
 pub(super) enum Finding {
-    /// It needs no second opinion.
+    /// A success, or a failure that is never tolerated.
     Definite,
-    /// It says nothing of the service, for this reason.
+    /// The run says nothing of the service, for this reason.
     Inconclusive(String),
-    /// It has failed, but the service may work. `mark` is the text for as long as it is tolerated.
+    /// The run has failed, but the service may work. `mark` is the text for as long as it is tolerated.
     Failure { result: Box<Ended>, began: Instant, tolerated: u32, mark: String },
 }
 

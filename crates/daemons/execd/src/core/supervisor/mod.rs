@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the executor knows of one running service beyond its operations, and what it does about that (rule T9).
+//! Supervises one running service: its readiness, events, checks and tolerated failures (rule T9).
 //!
 //! [`Supervisor::observe`] is the table of transitions. It sees the resource's operations through a [`Scene`], changes none, and leaves its
 //! [`Decision`]s there. A start passes through `readiness` and `probation`. Then `watch` and `check` may find a failure before the monitor,
@@ -61,9 +61,9 @@ enum Phase {
     /// The last start, if any, stands.
     #[default]
     Steady,
-    /// Its success is withheld until the check passes.
+    /// A start's success is withheld until the check passes.
     Starting(Box<Readiness>),
-    /// It has been reported, and can still fail.
+    /// A unit's start has been reported, and can still fail.
     Probation(Box<Probation>),
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a supervisor may see of the executor, and what it may ask of it.
+//! A supervisor's read-only view of the executor, and its decisions.
 
 use crate::core::operation::{Ended, Op, OpNumber};
 use crate::core::{Effect, Resource};
