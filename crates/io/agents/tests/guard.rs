@@ -179,7 +179,9 @@ async fn a_copy_is_not_stopped_if_that_would_stop_a_resource() {
     let reason = "the stop of systemd unit umbrella.service would also stop many@1.service";
     assert_eq!(lab.unit("umbrella", END_COPY_ACTION).await.reason.as_deref(), Some(reason));
     assert_eq!(lab.unit("many@1", "stop").await, ok());
-    assert_eq!(lab.unit("umbrella", END_COPY_ACTION).await, ok());
+    assert!(!lab.systemd.asked().contains("stop:umbrella.service"));
+    lab.unit("umbrella", END_COPY_ACTION).await;
+    assert_eq!(lab.systemd.asked(), "stop:umbrella.service");
 }
 
 #[tokio::test]

@@ -113,9 +113,10 @@ impl Units {
             }
             let before = suspects.reported.clone();
             for Sighting { unit, is_beside_agent } in seen {
-                if suspects.open.insert(unit.clone()) && is_beside_agent {
+                if is_beside_agent && !suspects.reported.contains(&unit) {
                     self.leave_to_agent(&unit).await;
                 }
+                suspects.open.insert(unit);
             }
             for name in suspects.open.clone() {
                 match with_timeout(self.second_copy(&name)).await {

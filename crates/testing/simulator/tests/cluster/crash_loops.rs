@@ -121,7 +121,7 @@ fn the_resources_after_a_unit_wait_for_it_at_the_levels_whose_pacemaker_does() {
         // Nothing follows the last, so it does not settle, and is on probation.
         world.run_for(SECOND / 2);
         world.physics.fail("web", None);
-        world.run_for(SECOND);
+        world.run_for(3 * SECOND);
         assert_eq!(fail_counts(&mut world), ["start_0=INFINITY"], "{}", tail(&world));
         assert_lawful(&world);
     }
