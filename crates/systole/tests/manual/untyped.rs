@@ -124,6 +124,8 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "cargo xtask lab twin --seed 7 --edits 100",
             "cargo xtask lab twin package --jobs 2",
             "cargo xtask lab twin nginx --steps hook,standby",
+            "cargo xtask lab twin vendor",
+            "cargo xtask lab twin db2/kill",
             "cargo xtask lab up debian debian debian --disk 200",
             "cargo xtask lab wait",
             "cargo xtask release-check --list",
