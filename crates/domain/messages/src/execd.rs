@@ -50,11 +50,6 @@ pub struct Agent {
     pub kind: String,
 }
 
-/// Whether the agents of a class are systemd units. A `service` is one unless it resolves to an init script.
-pub fn is_unit_class(class: &str) -> bool {
-    ["systemd", "service"].iter().any(|unit| class.eq_ignore_ascii_case(unit))
-}
-
 /// The parameter of a result that is of another agent than the registered one: `CLASS:PROVIDER:TYPE`.
 const AGENT_PARAMETER: &str = "CRM_meta_systole_agent";
 

@@ -4,6 +4,8 @@
 //! A job belongs to systemd, and outlives the action and the executor that queued it. While it waits for the units
 //! that it is ordered after, its own unit stays `inactive` (`job_is_runnable` in systemd's `src/core/job.c`).
 
+use crate::{Flaw, flaw};
+
 /// The transient node attribute with the IDs of the resources, separated by spaces, whose units have started on a node where the cluster
 /// does not run them (rule T21).
 pub const SECOND_COPIES_ATTRIBUTE: &str = "#second-copies";
@@ -15,7 +17,10 @@ pub const SETTLING_TIME: std::time::Duration = std::time::Duration::from_secs(2)
 /// The parameter of a start that is to last that much longer than the job of its service.
 pub const SETTLE_PARAMETER: &str = "CRM_meta_systole_settle";
 
-use crate::{Flaw, flaw};
+/// Whether the agents of a class are systemd units. A `service` is one unless it resolves to an init script.
+pub fn is_unit_class(class: &str) -> bool {
+    ["systemd", "service"].iter().any(|unit| class.eq_ignore_ascii_case(unit))
+}
 
 /// A unit's state, without its job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

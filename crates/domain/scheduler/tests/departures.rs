@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The probes that come before a shutdown, the fencing of a guest, and a live migration (rule L9).
+//! The probes that come before a shutdown, the fencing of a guest, and a live migration (rule L9); the end of a second copy.
 
 use crate::invariants::shape;
 use scheduler::{Cluster, Options};
@@ -73,4 +73,21 @@ fn a_guest_counts_as_fenced_after_the_probes_of_its_container() {
     );
     let (inputs, _) = added_inputs(&cluster(&resources, "", ["", "", &guest]), "stonith-guest-reboot guest");
     assert_eq!(inputs, ["vm_monitor_0 n1", "vm_monitor_0 n2"]);
+}
+
+/// The start would otherwise count as lost, and its node could be fenced (rule T21).
+#[test]
+fn a_start_may_wait_for_the_end_of_a_second_copy() {
+    let report = "<transient_attributes><instance_attributes id='a'><nvpair id='s' name='#second-copies' value='vm'/>\
+                  </instance_attributes></transient_attributes>";
+    let ban = "<rsc_location id='ban' rsc='vm' node='n1' score='-INFINITY'/>";
+    for (attributes, expected) in [(report, Some("20000")), ("", None)] {
+        let histories = [&*history("vm", "start", 0), &(history("vm", "monitor", 7) + attributes), ""];
+        let plan = scheduler::plan(&cluster(&vm("name='a' value='b'"), ban, histories), &Options::default());
+        let mut actions = plan.graph.synapses.iter().flat_map(|synapse| &synapse.actions);
+        let start = actions.find(|it| {
+            it.identity.operation == "start" && it.resource.as_ref().is_some_and(|it| &*it.id == "vm")
+        });
+        assert_eq!(start.unwrap().meta(graph::QUEUED_META), expected);
+    }
 }

@@ -15,7 +15,7 @@ const GRACE: Duration = Duration::from_secs(2);
 // The exit codes are those of curl(1).
 const NOT_CONNECTED: i32 = 7;
 const TIMED_OUT: i32 = 28;
-/// It could not initialize, refuses the URL, lacks a feature, cannot resolve the name, has no memory, or cannot read a file of TLS.
+/// curl could not initialize, refuses the URL, lacks a feature, cannot resolve the name, has no memory, or cannot read a file of TLS.
 const OWN_FAULTS: [i32; 6] = [2, 3, 4, 6, 27, 77];
 
 pub(crate) async fn get(request: &Request<'_>, cancel: impl Future<Output = ()> + Send) -> Answer {

@@ -44,7 +44,7 @@ impl Target {
     pub fn of(agent: &Agent, resource: &str, parameters: &Parameters) -> Option<Target> {
         let is_class = |class: &str| agent.class.eq_ignore_ascii_case(class);
         // Under systemd, a `service` that resolves to an init script usually runs as the unit of the same name.
-        if messages::execd::is_unit_class(&agent.class) {
+        if model::unit::is_unit_class(&agent.class) {
             return Some(Target::Unit(agent.kind.clone()));
         }
         let value = |name: &str| parameters.get(name).map(String::as_str).filter(|value| !value.is_empty());

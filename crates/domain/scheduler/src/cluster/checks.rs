@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Says which primitive a check belongs to. Pacemaker's inheritance would give that of a group to each member, and the first could
+//! Says how a primitive is supervised. Pacemaker's inheritance would give a group's check to each member, and the first could
 //! then never start.
 
 use super::{Cluster, ResourceId, Variant};
@@ -15,6 +15,14 @@ impl Cluster {
             resource.agent.is_some() && !resource.state.fence_device && !resource.remote_connection;
         supervision.check.take_if(|_| !can_have_check || !self.owns_check(id));
         supervision
+    }
+
+    /// Whether only the cluster may start a resource's unit (rule T21). A clone's unit, such as a time or storage daemon, does no harm on a
+    /// further node, and the node may need it before the cluster starts.
+    pub fn refuses_manual_start(&self, id: ResourceId) -> bool {
+        let runs_once =
+            matches!(self.resource(self.root_of(id)).variant, Variant::Primitive | Variant::Group);
+        runs_once && meta::REFUSE_MANUAL_START.get(&self.resource(id).meta)
     }
 
     /// Whether a resource's `check` is its own, or that of a parent whose service it provides.

@@ -12,7 +12,7 @@ use anyhow::{Context, Result};
 use cluster::{Cluster, Step};
 
 struct Vendor {
-    /// Its mock is `NAME.sh`, which also takes the commands `serving`, `replica` and `kill`. The first two print a node.
+    /// The application's mock is `NAME.sh`, which also takes the commands `serving`, `replica` and `kill`. The first two print a node.
     name: &'static str,
     configuration: &'static str,
     /// The options of `crm_resource` that select what is moved.

@@ -11,7 +11,8 @@ use model::CompatLevel;
 use model::known_agents::{self, Process, Provides};
 use model::options::{cluster as option, meta};
 use model::status::base_name;
-use scheduler::{Cluster, Resource, ResourceId, Variant};
+use model::unit::is_unit_class;
+use scheduler::{Cluster, Resource, ResourceId};
 use std::collections::BTreeSet;
 
 struct Site<'a> {
@@ -160,10 +161,7 @@ impl Site<'_> {
     /// An agent of the class `service` may also be an init script.
     fn unit(&self, id: ResourceId) -> Option<&str> {
         let agent = self.cluster.resource(id).agent.as_ref()?;
-        ["systemd", "service"]
-            .iter()
-            .any(|class| agent.class.eq_ignore_ascii_case(class))
-            .then_some(&*agent.name)
+        is_unit_class(&agent.class).then_some(&*agent.name)
     }
 
     fn is_on(&self, option: &str) -> bool {
@@ -180,19 +178,14 @@ const fn is_service(resource: &Resource) -> bool {
 }
 
 /// By `action_complete` in `execd_commands.c`, these releases repeat a monitor 2 s after a unit's start before they report it.
+/// [`CompatLevel::waits_after_units`] cannot tell 2.1.10 from its predecessors, and waits there too.
 fn waits_after_units(release: [u32; 3]) -> bool {
     release < [2, 1, 10] || release == [3, 0, 0]
 }
 
 /// See rule T21.
 fn is_guarded(site: &Site<'_>, id: ResourceId) -> bool {
-    let resource = site.cluster.resource(id);
-    site.unit(id).is_some_and(|unit| !unit.ends_with(".mount"))
-        && meta::REFUSE_MANUAL_START.get(&resource.meta)
-        && matches!(
-            site.cluster.resource(site.cluster.root_of(id)).variant,
-            Variant::Primitive | Variant::Group
-        )
+    site.unit(id).is_some_and(|unit| !unit.ends_with(".mount")) && site.cluster.refuses_manual_start(id)
 }
 
 fn is_trigger(site: &Site<'_>, id: ResourceId) -> bool {

@@ -14,8 +14,9 @@ use graph::walk::{Ending, Limits, Next, Outcome, Output, Walk};
 use graph::{Action, ActionKind, TransitionGraph};
 use messages::controller::Envelope;
 use messages::core::Level;
-use messages::execd::{Agent, OpResult, ParameterLists, Parameters, UNAWAITED_PARAMETER, is_unit_class};
+use messages::execd::{Agent, OpResult, ParameterLists, Parameters, UNAWAITED_PARAMETER};
 use model::status::base_name;
+use model::unit::is_unit_class;
 use model::{ExecStatus, Flaw, Interval, OcfCode, OpKey, TransitionKey, WallTime, flaw};
 use std::sync::Arc;
 

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Finds the systemd units that only the cluster may start (rule T21).
 
-use messages::execd::is_unit_class;
-use model::options::meta;
-use scheduler::{Cluster, Resource, Variant};
+use model::unit::is_unit_class;
+use scheduler::{Cluster, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -26,17 +25,14 @@ pub(super) fn alters_resources(change: &Element) -> bool {
     HOLDERS.contains(&last_step.split_once('[').map_or(last_step, |(name, _)| name))
 }
 
-/// Returns the units of which every resource is managed, and is meant to run once. A clone's unit, such as a time or storage daemon,
-/// does no harm on a further node, and the node may need it before the cluster starts. Each has the IDs of its resources.
+/// Returns the units of which every resource is managed, and is meant to run once. Each has the IDs of its resources.
 pub(super) fn of(cluster: &Cluster) -> BTreeMap<String, Vec<String>> {
     let (mut guarded, mut exempt) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
-    for resource in &cluster.resources {
+    for (id, resource) in (0..).map(ResourceId::new).zip(&cluster.resources) {
         let Some(agent) = resource.agent.as_ref().filter(|agent| is_unit_class(&agent.class)) else {
             continue;
         };
-        let is_guarded = resource.state.managed
-            && meta::REFUSE_MANUAL_START.get(&resource.meta)
-            && !has_copies(cluster, resource);
+        let is_guarded = resource.state.managed && cluster.refuses_manual_start(id);
         // Only with its suffix does a template stand for its instance `pacemaker`.
         let unit = agent.name.strip_suffix(".service").filter(|it| !it.ends_with('@')).unwrap_or(&agent.name);
         if is_guarded {
@@ -49,7 +45,19 @@ pub(super) fn of(cluster: &Cluster) -> BTreeMap<String, Vec<String>> {
     guarded
 }
 
-fn has_copies(cluster: &Cluster, resource: &Resource) -> bool {
-    let mut ancestors = std::iter::successors(resource.parent, |id| cluster.resource(*id).parent);
-    ancestors.any(|id| cluster.resource(id).variant != Variant::Group)
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_unit_has_all_its_resources_and_no_guard_if_one_is_cloned() {
+        let unit = |id: &str, name: &str| format!("<primitive id='{id}' class='systemd' type='{name}'/>");
+        let resources = [unit("a", "shop"), unit("b", "shop.service"), unit("c", "time")].concat();
+        let text = format!(
+            "<cib><configuration><resources>{resources}<clone id='all'>{}</clone></resources></configuration></cib>",
+            unit("d", "time")
+        );
+        let cluster = scheduler::unpack(&xml::parse(&text).unwrap(), model::WallTime::from_secs(0)).0;
+        assert_eq!(of(&cluster), [("shop".to_owned(), vec!["a".to_owned(), "b".to_owned()])].into());
+    }
 }

@@ -144,3 +144,22 @@ fn is_indefinite(ended: &Ended) -> bool {
     ended.status == ExecStatus::Timeout
         || (ended.status, ended.rc) == (ExecStatus::Done, OcfCode::UNKNOWN_ERROR)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mark_changes_at_once_with_its_kind_and_seldom_with_its_reason() {
+        let mut health = Health::default();
+        let mut is_new = |mark: &str, after: Duration| {
+            let judgement =
+                health.observe(Finding::Inconclusive(mark.to_owned()), Instant::default() + after);
+            matches!(judgement, Judgement::Withheld(Some(_)))
+        };
+        assert!(is_new("cannot be run: no name", Duration::ZERO));
+        assert!(!is_new("cannot be run: no memory", REASON_LIFE / 2));
+        assert!(is_new("has never passed: refused", REASON_LIFE / 2));
+        assert!(is_new("has never passed: timed out", 2 * REASON_LIFE));
+    }
+}

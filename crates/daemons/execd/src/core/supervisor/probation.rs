@@ -9,9 +9,9 @@
 use super::{Decision, Scene};
 use crate::core::operation::{Ended, Op, OpNumber};
 use messages::core::Level;
-use messages::execd::{Agent, Exec, UNAWAITED_PARAMETER, is_unit_class};
+use messages::execd::{Agent, Exec, UNAWAITED_PARAMETER};
 use model::check::Supervision;
-use model::unit::SETTLING_TIME;
+use model::unit::{SETTLING_TIME, is_unit_class};
 use model::{ExecStatus, Instant, OcfCode};
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a step has cost a cluster, and whether that is more than it has cost the other.
+//! The harm that a step has done to a cluster, and its comparison with the other cluster's.
 
 use std::fmt;
 use std::time::Duration;
@@ -11,7 +11,7 @@ const OUTAGE_SLACK: Duration = Duration::from_secs(5);
 pub enum SecondCopy {
     #[default]
     None,
-    /// It had ended when the cluster settled.
+    /// The copy had ended when the cluster settled.
     Passing,
     Lasting,
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What administrators do with a service. The commands use the functions of `admin.sh`.
+//! The administrator's steps on a service. The commands use the functions of `admin.sh`.
 
 use Place::{Both, Idle, Serving};
 use rng::Rng;

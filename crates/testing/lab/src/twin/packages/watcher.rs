@@ -21,7 +21,7 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
 /// A node, a process ID, and the start time that tells boots apart.
 type Process = (&'static str, i32, u64);
 
-/// What has happened since [`Watcher::begin`].
+/// The observations since [`Watcher::begin`].
 #[derive(Clone, Default)]
 pub struct Seen {
     first: BTreeSet<Process>,
@@ -45,7 +45,7 @@ impl Seen {
     }
 }
 
-/// Its threads end after it is dropped.
+/// Observes a cluster's machines from threads, which end after it is dropped.
 pub struct Watcher(Arc<Mutex<Seen>>);
 
 impl Watcher {
