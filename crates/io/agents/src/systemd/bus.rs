@@ -193,6 +193,19 @@ impl Bus {
         Ok(ids)
     }
 
+    /// Whether a unit's job can begin only after the cluster's own stop, which waits for it. At a shutdown, that holds for every socket,
+    /// timer, path and local mount, since their targets precede the cluster's unit (systemd.special(7)). A further request that ignores
+    /// the order is merged into the job (`job_merge_into_installed` in `src/core/job.c`).
+    async fn waits_for_cluster(&self, id: &str) -> Result<bool> {
+        let (running, waiting): (Vec<_>, Vec<_>) =
+            self.jobs().await?.into_iter().partition(|job| job.3 == "running");
+        Ok(waiting.iter().any(|(_, unit, ..)| unit == id)
+            && !running.is_empty()
+            && running.iter().all(|(_, unit, kind, ..)| {
+                kind == "stop" && super::drop_in::CLUSTER_UNITS.contains(&unit.as_str())
+            }))
+    }
+
     /// Returns each job's ID, unit, type, state and object paths.
     async fn jobs(&self) -> Result<Vec<(u32, String, String, String, OwnedObjectPath, OwnedObjectPath)>> {
         self.call(|bus| async move { manager(&bus).await?.call("ListJobs", &()).await }).await
@@ -263,6 +276,12 @@ impl Unit {
         let polled = async {
             sleep(POLL_INTERVAL).await;
             while self.has_job().await? {
+                if action == "stop" && self.bus.waits_for_cluster(id).await? {
+                    let hurry = |bus| async move {
+                        manager(&bus).await?.call(method, &(&self.name, "ignore-dependencies")).await
+                    };
+                    let _: OwnedObjectPath = self.bus.call(hurry).await?;
+                }
                 sleep(POLL_INTERVAL).await;
             }
             Ok(JobEnd::Unsignalled)

@@ -85,7 +85,8 @@ struct Comparison {
 
 impl Comparison {
     fn is_worse(&self) -> bool {
-        self.ours.exceeds(&self.theirs)
+        // No step gives a reason for fencing, whatever Pacemaker does.
+        self.ours.exceeds(&self.theirs) || self.ours.is_fenced
     }
 
     /// Whether the step fails its cell. A ban needs no repetition: it changes how soon the cluster reacts the next time.

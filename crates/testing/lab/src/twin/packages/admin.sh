@@ -58,8 +58,9 @@ enabled_units() {
 
 # shellcheck disable=SC2046
 enable() {
-    # Pacemaker 3.0.0 hangs for minutes if a probe finds a unit that is still starting.
-    drop_in pacemaker.service "[Unit]\nAfter=$(enabled_units | xargs)"
+    # Pacemaker 3.0.0 hangs for minutes if a probe finds a unit that is still starting. With After=, a unit's stop would wait for
+    # that of the cluster at a reboot. It also stays down if it is back before it has heard of its own fencing.
+    drop_in pacemaker.service "[Service]\nRestart=always\nExecStartPre=sh -c 'while systemctl list-jobs $(enabled_units | xargs) | grep -q start; do sleep 0.2; done'"
     systemctl --quiet enable $(enabled_units)
     systemctl start $(enabled_units)
 }

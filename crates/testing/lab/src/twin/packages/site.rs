@@ -24,6 +24,8 @@ pub struct Site {
     lab: Lab,
     /// `None` until the site has a package.
     watcher: Option<Watcher>,
+    /// The stop of a timer interrupts its job on purpose (docs/agents.md), so only the outage counts.
+    is_timer: bool,
     /// Their number before the step.
     fencings: usize,
     /// When the cluster last did.
@@ -38,6 +40,7 @@ impl Site {
             testbed,
             lab: Lab::new(paths.clone()),
             watcher: None,
+            is_timer: false,
             fencings: 0,
             settled: Instant::now(),
         })
@@ -58,7 +61,7 @@ impl Site {
         self.testbed.note(&["package", package.name]);
         std::fs::write(self.testbed.shared.join("admin.sh"), package.variables() + include_str!("admin.sh"))?;
         std::fs::write(self.testbed.shared.join("group.xml"), xml::write_compact(&package.group()))?;
-        self.watcher = Some(Watcher::start(&self.lab, package));
+        (self.watcher, self.is_timer) = (Some(Watcher::start(&self.lab, package)), package.shape == "timer");
         Ok(())
     }
 
@@ -138,7 +141,7 @@ impl Site {
             },
             is_fenced: self.count_fencings()? > self.fencings,
             is_banned: cib.descendants().any(is_ban),
-            was_stopped: seen.was_stopped(),
+            was_stopped: seen.was_stopped() && !self.is_timer,
             is_down: seen.served < Some(self.settled),
             outage: seen.outage,
         })
