@@ -112,6 +112,30 @@ impl Envelope {
         }
     }
 
+    /// Asks the controller of `router` to forget the history that `node` has of a resource, which is then probed there again.
+    pub fn forget_history(
+        client: &str,
+        process: u32,
+        primitive: Element,
+        node: &str,
+        router: &str,
+    ) -> Envelope {
+        let reference = format!("lrm_delete-{client}-{process}-{}", primitive.id().unwrap_or_default());
+        // Controllers log each request's transition key, so supply a placeholder.
+        let operation = Element::new("rsc_op")
+            .with_attr("transition-key", format!("0:{process}:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx"))
+            .with_attr("on_node", node)
+            .with_child(primitive)
+            .with_child(
+                Element::new("attributes")
+                    .with_attr("crm_feature_set", model::CompatLevel::NEWEST.feature_set()),
+            );
+        Envelope {
+            host_to: Some(router.to_owned()),
+            ..Envelope::request("lrm_delete", reference, "crmd", client).with_payload(operation)
+        }
+    }
+
     /// The reply to this request.
     pub fn reply(&self, payload: Option<Element>) -> Envelope {
         Envelope {

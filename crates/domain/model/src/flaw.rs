@@ -115,6 +115,14 @@ flaws! {
     WitnessSlowUnheard, "witness-slow-unheard", "the wait for a watchdog ignores that its node may wait longer for a verdict";
     PgAloneUnproven, "pg-alone-unproven", "a PostgreSQL primary goes on alone while its only standby can still be promoted";
     PgSurvivorUnproven, "pg-survivor-unproven", "the only PostgreSQL standby is promoted although its primary may have gone on alone";
+    PgForgetsEra, "pg-forgets-era", "a PostgreSQL member that has missed a restore or a forced promotion keeps its vote";
+    PgIgnoresArchive, "pg-ignores-archive", "a forced promotion of PostgreSQL does not read the archive";
+    PgIgnoresLinks, "pg-ignores-links", "a PostgreSQL standby waives in favour of a primary that has lost its network";
+    PgWaitsForStopped, "pg-waits-for-stopped", "one of two PostgreSQL members waits for the vote of a drained one";
+    PgNeverTries, "pg-never-tries", "a PostgreSQL primary makes no trial commit";
+    PgNeedsConnection, "pg-needs-connection", "a PostgreSQL primary goes on alone only while its agent has a connection";
+    PgNeverFallsBack, "pg-never-falls-back", "PostgreSQL is started only with settings that cannot start";
+    PgGrowsUnproven, "pg-grows-unproven", "PostgreSQL gets a third member before the second has the commits of the first alone";
     PgMinorityElects, "pg-minority-elects", "PostgreSQL is promoted with one vote less than a majority";
     PgIncompleteVotes, "pg-incomplete-votes", "a PostgreSQL member votes before it has caught up";
     PgVotesAttached, "pg-votes-attached", "a PostgreSQL member votes while it still streams from the old primary";

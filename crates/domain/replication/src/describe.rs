@@ -28,6 +28,7 @@ pub fn describe(report: &Report) -> String {
         State::Diverged => "it has records that the primary lacks, and waits to be rewound".to_owned(),
         State::Rewinding => format!("it is being rewound{percent}"),
         State::Copying => format!("it is being copied from the primary{percent}"),
+        State::Recovering if report.prospect.is_some() => "it is replaying the archive".to_owned(),
         State::Recovering => "it is recovering a restored backup".to_owned(),
         State::Blocked(Obstacle::NoBackup) => {
             "its data folder has no restored backup; stop the resource, and restore one there".to_owned()
@@ -72,6 +73,7 @@ impl std::fmt::Display for Need {
             Need::MissingWal => "the primary no longer has the WAL that this member needs",
             Need::NoRewind => "the data has diverged, and is incomplete or was written without wal_log_hints",
             Need::Unconfirmed => "the data has diverged, and no majority has confirmed the primary yet",
+            Need::Salvage => "the data has diverged from the newest history in the archive",
         })
     }
 }

@@ -1,26 +1,33 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The primary's rating of its standbys. It is coarse, because each change reaches the CIB and runs the scheduler.
 
-use crate::server::state::Progress;
-use model::NodeName;
-use replication::{Follower, Lsn};
+use crate::health::STALL_TIME;
+use crate::lasting::Lasting;
+use crate::{Follower, Lsn};
+use model::{Instant, NodeName};
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-/// A standby has stalled if it confirms nothing for this long, although there is more. PostgreSQL notices only after a minute.
-pub const STALL_TIME: Duration = Duration::from_secs(3);
 /// The lag is rounded down to this times a power of four, or to zero.
 const LAG_UNIT_BYTES: u64 = 16 << 20;
 const LAG_INTERVAL: Duration = Duration::from_secs(10);
 
+/// A standby's positions, as its primary knows them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Progress {
+    pub flushed: Lsn,
+    pub replayed: Lsn,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Rating {
     follower: Follower,
-    /// The standby's position, and the time since which it has been behind there.
-    stuck: Option<(Lsn, Instant)>,
+    /// The standby's position, while it is behind.
+    stuck: Lasting<Lsn>,
     rated_at: Instant,
 }
 
-#[derive(Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Followers(BTreeMap<NodeName, Rating>);
 
 impl Followers {
@@ -31,13 +38,15 @@ impl Followers {
                 0 => 0,
                 units => LAG_UNIT_BYTES << (units.ilog(4) * 2),
             };
-            let new =
-                || Rating { follower: Follower { lag_bytes, is_stalled: false }, stuck: None, rated_at: now };
+            let new = || Rating {
+                follower: Follower { lag_bytes, is_stalled: false },
+                stuck: Lasting::default(),
+                rated_at: now,
+            };
             let rating = self.0.entry(node.clone()).or_insert_with(new);
-            let before = rating.stuck.filter(|(lsn, _)| lsn == flushed);
-            rating.stuck = (*flushed < own).then(|| before.unwrap_or((*flushed, now)));
-            rating.follower.is_stalled = rating.stuck.is_some_and(|(_, since)| now - since >= STALL_TIME);
-            if lag_bytes != rating.follower.lag_bytes && now - rating.rated_at >= LAG_INTERVAL {
+            let stuck_for = rating.stuck.observe(now, (*flushed < own).then_some(*flushed));
+            rating.follower.is_stalled = stuck_for >= Some(STALL_TIME);
+            if lag_bytes != rating.follower.lag_bytes && now.since(rating.rated_at) >= LAG_INTERVAL {
                 (rating.follower.lag_bytes, rating.rated_at) = (lag_bytes, now);
             }
         }
@@ -54,7 +63,7 @@ mod tests {
 
     #[test]
     fn a_standby_stalls_only_while_it_is_behind_and_does_not_move() {
-        let (mut followers, start) = (Followers::default(), Instant::now());
+        let (mut followers, start) = (Followers::default(), Instant::default());
         let mut rate = |seconds: u64, own: u64, standby: u64| {
             let progress = Progress { flushed: Lsn(standby << 20), replayed: Lsn(standby << 20) };
             followers.update(

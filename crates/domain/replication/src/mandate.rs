@@ -4,6 +4,10 @@
 use crate::{Ailment, Edition, Record, Report, Reports, State};
 use model::NodeName;
 use serde::{Deserialize, Serialize};
+use std::time::Duration;
+
+/// The time after a failed promotion within which a stop is its recovery.
+const RECOVERY_TIME: Duration = Duration::from_secs(30);
 
 /// A time in which a node has been neither outrun by its peer nor fenced (rule D18).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -85,15 +89,33 @@ pub fn waiver(
 ) -> Option<Mandate> {
     let (_, heir) = peers.iter().find(|(other, it)| it.partner(other) == Some(node) && can_inherit(it))?;
     let (system, members) = (heir.system?, heir.members.as_ref()?);
-    let is_asked = heir.primary().is_some_and(|primary| primary.asks_for_waiver);
+    let is_asked = heir.primary().is_some_and(|it| it.asks_for_waiver) && !own.is_better_placed_than(heir);
+    // The candidate would wait for WAL that it cannot get, and of which no commit was acknowledged.
+    let end = |report: &Report| report.log.as_ref().map(|log| log.end);
+    let is_cut_off =
+        heir.state == State::Candidate && heir.is_better_placed_than(own) && end(own) > end(heir);
     let is_unfit = !own.has_vote || own.ailment.is_some() || own.state == State::Crashed;
-    if !(is_leaving || is_asked || is_unfit) || own.members.as_ref() > Some(members) {
+    if !(is_leaving || is_asked || is_unfit || is_cut_off) || own.members.as_ref() > Some(members) {
         return None;
     }
     let pair = members.edition();
     let was_held = mandate.is_some_and(|it| (it.system, it.pair) == (system, pair));
     let claim = if was_held { Claim::Waived } else { Claim::Declined };
     Some(Mandate { system, pair, claim, tenure: None }).filter(|new| new.may_replace(mandate))
+}
+
+/// Whether the stop of a member is only the restart after its failed promotion, for which the other may be the reason.
+pub fn is_restarting(own: &Report, peers: &Reports, not_promoted_for: Option<Duration>) -> bool {
+    not_promoted_for.is_some_and(|time| time < RECOVERY_TIME)
+        && own.has_vote
+        && own.ailment.is_none()
+        && own.state != State::Crashed
+        && peers.values().all(|report| report.primary().is_none())
+}
+
+/// Whether a member whose resource is stopped should waive.
+pub fn is_summoned(node: &NodeName, peers: &Reports) -> bool {
+    peers.iter().any(|(other, report)| report.summons_partner && report.partner(other) == Some(node))
 }
 
 fn can_inherit(report: &Report) -> bool {

@@ -31,8 +31,6 @@ pub struct Pair {
     pub is_peer_down: bool,
     /// Whether a primary's commits have waited for its standby for some seconds.
     pub is_stalled: bool,
-    /// Whether all sessions of a primary are known to obey its setting for standbys.
-    pub is_synchronous: bool,
 }
 
 impl Pair {
@@ -218,7 +216,7 @@ pub(crate) mod tests {
         let reports = [("a".into(), Member::default().decide(&view).report)].into();
         assert!(crate::score(&"a".into(), &reports, false).value() < 0);
 
-        (view.accepts_loss, view.goal) = (true, Goal::Primary);
+        (view.consent, view.goal) = (crate::view::tests::consent(&view), Goal::Primary);
         let (mut member, era) = (Member::default(), Era::of(&"a".into(), 3, 6));
         loop {
             match member.decide(&view).step {

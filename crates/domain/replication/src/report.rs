@@ -2,7 +2,9 @@
 //! A member's report to the others and to the administrator, through node attributes.
 
 use crate::tuning::Fingerprints;
-use crate::{Ailment, Archived, Log, Lsn, Members, Names, Pledge, Position, Proof, Tenure, Timeline, Vote};
+use crate::{
+    Ailment, Archived, Log, Lsn, Members, Names, Pledge, Position, Proof, Prospect, Tenure, Timeline, Vote,
+};
 use model::NodeName;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -20,7 +22,7 @@ pub enum Attribute {
     /// The report's [summary](Report::summary).
     Summary,
     Score,
-    /// Set by the administrator, to the position at which this member may be promoted without a majority.
+    /// Set by the administrator, to the [consent](crate::Consent) to this member's promotion without a majority.
     AcceptLoss,
     /// Set by the administrator, on the node whose restored backup is to become the database.
     Restore,
@@ -140,7 +142,7 @@ pub enum State {
     Diverged,
     Rewinding,
     Copying,
-    /// A restored backup is being recovered up to its target.
+    /// A restored backup is being recovered up to its target, or the archive is replayed for a forced promotion.
     Recovering,
     Blocked(Obstacle),
 }
@@ -254,6 +256,19 @@ pub struct Report {
     /// Whether its data is from before a restore or a forced promotion.
     #[serde(skip_serializing_if = "is_default")]
     pub is_replaced: bool,
+    /// The slots that keep unusually much WAL.
+    #[serde(skip_serializing_if = "is_default")]
+    pub heavy_slots: Vec<String>,
+    /// The number of [signs](crate::Links) that a member of a pair is cut off. `None` unless it is a standby that could take over,
+    /// or a primary that its standby holds up.
+    #[serde(skip_serializing_if = "is_default")]
+    pub lost_links: Option<u8>,
+    /// Whether a member of a pair waits for the waiver of a partner whose resource is stopped (rule D20).
+    #[serde(skip_serializing_if = "is_default")]
+    pub summons_partner: bool,
+    /// `None` unless the member needs a forced promotion, or is getting one, and has an archive.
+    #[serde(skip_serializing_if = "is_default")]
+    pub prospect: Option<Prospect>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -279,6 +294,11 @@ impl Report {
         self.primary().is_some() && self.ailment.is_some()
     }
 
+    /// Whether this member of a pair could go on alone, and has more of its links than the other (rule D20).
+    pub(crate) fn is_better_placed_than(&self, other: &Report) -> bool {
+        self.proof > Proof::Missing && self.lost_links.is_some() && self.lost_links < other.lost_links
+    }
+
     pub fn is_member(&self, node: &NodeName) -> bool {
         self.members.as_ref().is_some_and(|members| members.names.contains(node))
     }
@@ -299,6 +319,7 @@ impl Report {
             Report { redo: Lsn(0), reserved: 0, pledge: None, is_frozen: false, ..self.clone() };
         (summary.held, summary.witnessed, summary.archived) = Default::default();
         (summary.reaches, summary.fingerprints, summary.tenure) = Default::default();
+        (summary.lost_links, summary.summons_partner) = Default::default();
         summary.physical_slots.iter_mut().flat_map(BTreeMap::values_mut).for_each(|lsn| *lsn = Lsn(0));
         if let State::Primary(primary) = &mut summary.state {
             (primary.oldest, primary.is_checkpointed) = (Lsn(0), false);

@@ -48,7 +48,9 @@ fn value(node: &NodeName, reports: &Reports, accepts_loss: bool) -> Option<i64> 
         (State::Waiting, None) => match forecast(node, reports) {
             // A server that accepts no connections sends no WAL. The member that ranks highest needs none.
             Outcome::Behind(source) if reports.get(&source).is_some_and(|it| it.is_closed) => None,
-            outcome if outcome.is_possible() && !is_reachable => Some(LAST_RESORT),
+            outcome if outcome.is_possible() && (!is_reachable || is_cut_off(own, reports)) => {
+                Some(LAST_RESORT)
+            }
             outcome if outcome.is_possible() && own.is_closed => Some(CLOSED),
             Outcome::Elected if own.keeps_unlogged => Some(WITH_UNLOGGED),
             Outcome::Elected => Some(CURRENT),
@@ -66,6 +68,10 @@ fn is_best_left(own: &Report, reports: &Reports) -> bool {
         && reports.values().all(|report| report.ailment.is_some() || !report.has_vote)
 }
 
+fn is_cut_off(own: &Report, reports: &Reports) -> bool {
+    reports.values().any(|other| other.is_better_placed_than(own))
+}
+
 fn is_awaited(report: &Report) -> bool {
     report.keeps_unlogged && report.has_vote && report.state == State::Starting
 }
@@ -74,7 +80,8 @@ fn is_awaited(report: &Report) -> bool {
 fn is_reachable(node: &NodeName, reports: &Reports) -> bool {
     let mut others = reports.iter().filter(|(other, _)| *other != node);
     let can_connect = |other: &NodeName| {
-        other == node || reports.get(other).is_some_and(|it| !it.unreachable.contains_key(node))
+        let has_failed = |it: &Report| it.unreachable.contains_key(node) && !is_cut_off(it, reports);
+        other == node || reports.get(other).is_some_and(|it| !has_failed(it))
     };
     let members = reports.get(node).and_then(|own| own.members.as_ref());
     others.all(|(other, _)| can_connect(other))

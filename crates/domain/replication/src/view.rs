@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The input of a member's decision.
 
-use crate::{Era, Log, Lsn, Members, Names, Pair, Position, Record, Report, Reports, Stamp, Timeline};
-use model::NodeName;
+use crate::{
+    Era, Holdings, Log, Lsn, Members, Names, Need, Pair, Position, Record, Report, Reports, Stamp, Timeline,
+};
+use model::{Flaw, NodeName, flaw};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::fmt;
 
 /// The role that the cluster manager has asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -38,6 +41,47 @@ pub struct Data {
     /// Whether `pg_rewind` would read its timeline correctly.
     pub can_rewind: bool,
     pub recovery: Option<Recovery>,
+    /// Whether it is a base backup that has never run.
+    pub is_backup: bool,
+}
+
+/// The administrator's acceptance of a forced promotion (rule D12).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Consent {
+    /// The end of the member's WAL, so that the consent works once.
+    pub position: Position,
+    pub uses_archive: bool,
+}
+
+impl Consent {
+    /// Returns the consent if `text` is one.
+    pub fn parse(text: &str) -> Option<Consent> {
+        let (timeline, lsn) = text.trim_end_matches(Consent::WITHOUT_ARCHIVE).split_once(':')?;
+        let position = Position { timeline: timeline.parse().ok()?, lsn: lsn.parse().ok()? };
+        Some(Consent { position, uses_archive: !text.ends_with(Consent::WITHOUT_ARCHIVE) })
+    }
+
+    const WITHOUT_ARCHIVE: &str = " without the archive";
+}
+
+impl fmt::Display for Consent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.position, if self.uses_archive { "" } else { Consent::WITHOUT_ARCHIVE })
+    }
+}
+
+/// The member's means to read from the archive.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Archive {
+    /// Whether the parameter `restore_command` is set, and (below) `copy_command` too.
+    pub is_configured: bool,
+    pub has_backups: bool,
+    /// The end of the segments that [`crate::Step::Fetch`] has put in place, before the data was read.
+    pub fetched: Lsn,
+    /// Whether that step has failed for good.
+    pub is_exhausted: bool,
+    /// The result of the last survey.
+    pub holdings: Option<Holdings>,
 }
 
 /// The server that a standby streams from.
@@ -55,14 +99,6 @@ pub struct Quorum {
     pub needed: usize,
     pub standbys: Names,
     pub timeline: Timeline,
-}
-
-impl Quorum {
-    /// Returns `None` for a database that has never had a second member. It keeps the setting that it was found with.
-    pub(crate) fn of(node: &NodeName, members: &Members, timeline: Timeline) -> Option<Quorum> {
-        let standbys: Names = members.names.iter().filter(|name| *name != node).cloned().collect();
-        (members.version > 0).then(|| Quorum { needed: members.majority() - 1, standbys, timeline })
-    }
 }
 
 /// The server's settings that decide where commits are stored.
@@ -118,8 +154,10 @@ pub struct View {
     pub goal: Goal,
     /// The members that the configuration asks for; `None` if it is invalid.
     pub wanted: Option<Names>,
-    /// Whether the administrator accepts the loss of the commits that this member lacks.
-    pub accepts_loss: bool,
+    /// Whether the configuration forbids commits with a single copy.
+    pub needs_second_copy: bool,
+    /// Read only if the member [asks for that](crate::Member::reads_consent).
+    pub consent: Option<Consent>,
     /// Whether the configuration asks this node to follow without being a member.
     pub is_replica: bool,
     /// The node whose restored backup is to become the database.
@@ -141,6 +179,11 @@ pub struct View {
     pub target: Option<Position>,
     /// Whether this server has been a primary for some seconds.
     pub is_overdue: bool,
+    /// Whether all sessions of a primary are known to obey its setting for standbys, once it [needs that](View::needs_synchrony).
+    pub is_synchronous: bool,
+    /// Whether the server has exited during its start, with other settings than at its last start that worked (rule D24).
+    pub can_fall_back: bool,
+    pub archive: Archive,
     /// The last report of each other node, of any age.
     pub peers: Reports,
     pub pair: Pair,
@@ -149,6 +192,68 @@ pub struct View {
 impl View {
     pub fn log(&self) -> Option<&Log> {
         self.data.as_ref()?.log.as_ref()
+    }
+
+    /// Returns the report of the primary that a member should follow. A report may be outdated, so there can be several.
+    pub fn primary(&self) -> Option<(&NodeName, &Report)> {
+        let primaries = self.peers.iter().filter(|(_, report)| report.primary().is_some());
+        primaries.max_by_key(|(_, report)| &report.members)
+    }
+
+    pub fn has_primary(&self) -> bool {
+        self.primary().is_some()
+    }
+
+    /// Returns the standbys for which this member's commits wait, as the primary of `members`. `None` for a database that has never
+    /// had a second member: it keeps the setting that it was found with.
+    pub(crate) fn quorum(&self, members: &Members) -> Option<Quorum> {
+        let others =
+            |names: &Names| Names::from_iter(names.iter().filter(|name| **name != self.node).cloned());
+        let timeline = members.timeline;
+        if self.needs_second_copy && members.majority() == 1 {
+            // No standby has this node's own name, so commits wait while the wanted members are not known.
+            let standbys = self.wanted.as_ref().map_or_else(|| members.names.clone(), others);
+            return Some(Quorum { needed: 1, standbys, timeline });
+        }
+        (members.version > 0).then(|| Quorum {
+            needed: members.majority() - 1,
+            standbys: others(&members.names),
+            timeline,
+        })
+    }
+
+    /// Whether the server is a primary of two members, of which the other may lack commits from the time before (rule D11).
+    pub fn needs_synchrony(&self) -> bool {
+        let members = self.record.as_ref().map(|record| &record.members).filter(|it| it.names.len() == 2);
+        let quorum = self.settings.as_ref().and_then(|settings| settings.quorum.as_ref());
+        members.is_some()
+            && matches!(self.server, Server::Primary(_))
+            && quorum.is_some_and(|it| it.needed > 0)
+    }
+
+    /// Whether no member is known to acknowledge commits that have no second copy. `own` is this one's report.
+    pub fn commits_safely(&self, own: &Report) -> bool {
+        self.peers.values().chain([own]).all(|report| report.unsafe_setting.is_none())
+    }
+
+    /// Whether the primary has every acknowledged commit of the data that a copy replaces. Only the election of the same era proves that.
+    pub fn is_dispensable(&self, need: Need, own: &Report) -> bool {
+        let era = |report: &Report| report.members.as_ref().map(|members| members.era);
+        matches!(need, Need::MissingWal | Need::NoRewind | Need::Unconfirmed)
+            && own.has_vote
+            && self.primary().is_some_and(|(_, primary)| era(primary) == era(own))
+            && self.commits_safely(own)
+    }
+
+    /// Whether this member's replay may be delayed. A failover would wait for that of a member.
+    pub fn may_delay_replay(&self, own: &Report) -> bool {
+        let is_wanted = self.wanted.as_ref().is_some_and(|wanted| wanted.contains(&self.node));
+        self.goal != Goal::Primary && !own.is_member(&self.node) && !is_wanted
+    }
+
+    /// Returns what the archive has beyond the present end of the member's WAL.
+    pub(crate) fn holdings(&self) -> Option<&Holdings> {
+        self.archive.holdings.as_ref().filter(|it| self.log().is_some_and(|log| log.end == it.of))
     }
 
     /// Whether the server is a standby that has yet to replay some of its WAL.
@@ -193,6 +298,7 @@ impl View {
     /// Whether a restore or a forced promotion has replaced the history that this member has (rule D21).
     pub fn is_replaced(&self) -> bool {
         self.record.as_ref().is_some_and(|record| self.announced > Some(record.members.era))
+            && !flaw::has(Flaw::PgForgetsEra)
     }
 
     /// Returns the era that this member has begun, if the CIB lacks it (rule D21).
@@ -235,11 +341,15 @@ pub(crate) mod tests {
             node: "a".into(),
             goal: Goal::Standby,
             wanted: Some(names),
-            accepts_loss: false,
+            needs_second_copy: false,
+            consent: None,
             is_replica: false,
             restorer: None,
             announced: Some(Era::default()),
-            settings: Some(Settings { source: None, quorum: Quorum::of(&"a".into(), &members, 0) }),
+            settings: Some(Settings {
+                source: None,
+                quorum: Some(Quorum { needed: 1, standbys: ["b".into(), "c".into()].into(), timeline: 0 }),
+            }),
             record: Some(Record {
                 system: 1,
                 members,
@@ -261,14 +371,22 @@ pub(crate) mod tests {
                 checkpointed: timeline,
                 can_rewind: true,
                 recovery: None,
+                is_backup: false,
             }),
             server: Server::Standby(standby),
             job: None,
             target: None,
             is_overdue: false,
+            is_synchronous: false,
+            can_fall_back: false,
+            archive: Archive::default(),
             peers: Reports::new(),
             pair: Pair::default(),
         }
+    }
+
+    pub(crate) fn consent(view: &View) -> Option<Consent> {
+        Some(Consent { position: view.log()?.end, uses_archive: true })
     }
 
     /// Returns the report of such a voter.

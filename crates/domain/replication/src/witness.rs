@@ -148,7 +148,7 @@ mod tests {
         let mut view = View { goal: Goal::Primary, ..standby(&[(1, 10)]) };
         let later = Record { held: log(&[(6, 20)]).end, ..view.record.clone().unwrap() };
         view.stamp = Some(Stamp::after(None, None, &later));
-        view.accepts_loss = true;
+        view.consent = crate::view::tests::consent(&view);
         let Some(Step::Store(pledged)) = Member::default().decide(&view).step else { panic!() };
         assert_eq!(pledged.pledge.map(|pledge| pledge.timeline), Some(7));
     }

@@ -10,6 +10,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _, fchown};
 use std::path::Path;
 
+#[derive(Clone)]
 pub struct Account(pub User);
 
 impl Account {

@@ -7,7 +7,7 @@ use agents::native::{Error, Result};
 use ipc::ClientOptions;
 use ipc::blocking::Client;
 use messages::attrd::{Body, Message, QueryReply, Update};
-use model::NodeName;
+use model::{NodeName, witness};
 use replication::{Attribute, Report, Reports};
 use std::collections::BTreeMap;
 
@@ -23,7 +23,18 @@ impl<'r> Attributes<'r> {
 
     /// Returns the value on each node that has one.
     pub fn query(&mut self, attribute: Attribute) -> Result<BTreeMap<NodeName, String>> {
-        let reply = self.ask(Body::Query { name: Some(attribute.name(&self.resource.id)), host: None })?;
+        self.query_named(attribute.name(&self.resource.id))
+    }
+
+    /// Whether this node has a witness, and cannot reach it.
+    pub fn lacks_witness(&mut self) -> bool {
+        let states = self.query_named(witness::REPORT_ATTRIBUTE.to_owned()).unwrap_or_default();
+        let own = states.get(&self.resource.node).and_then(|text| witness::Report::parse(text));
+        own.is_some_and(|report| report.condition == witness::Condition::Unreachable)
+    }
+
+    fn query_named(&mut self, name: String) -> Result<BTreeMap<NodeName, String>> {
+        let reply = self.ask(Body::Query { name: Some(name), host: None })?;
         let values = reply.map(|reply| reply.values).unwrap_or_default().into_iter();
         Ok(values
             .filter_map(|(node, value)| Some((node.into(), value.filter(|it| !it.is_empty())?)))

@@ -96,6 +96,14 @@ of an acknowledged commit. The newest always stays, and does not count. The defa
       <shortdesc lang="en">Limit of the replaced data</shortdesc>
       <content type="string"/>
     </parameter>
+    <parameter name="require_second_copy" reloadable="1">
+      <longdesc lang="en">
+Whether commits wait for a second member even while the primary is the only one: after the loss of one of two members, a
+forced promotion or a restore, and in a new database. The database then takes no writes until another member streams.
+      </longdesc>
+      <shortdesc lang="en">Forbid commits with a single copy</shortdesc>
+      <content type="boolean" default="false"/>
+    </parameter>
     <parameter name="replication_user">
       <longdesc lang="en">
 The role as which standbys stream, copy and rewind. The agent creates it, and grants it the functions that pg_rewind needs.

@@ -6,6 +6,7 @@ use crate::actions::{Action, GLANCE, SILENCE_MAX, unless_absent};
 use crate::attributes::Attributes;
 use crate::channel::{Note, Status};
 use crate::orders::Orders;
+use crate::parting::Parting;
 use crate::server::{self, Answer};
 use agents::native::{Error, Parameters, Result, tolerate};
 use model::OcfCode;
@@ -67,7 +68,10 @@ fn without_server(action: &Action<'_>, goal: Option<Goal>) -> Result<OcfCode> {
         None if server::has_processes(&action.resource) => {
             return Err(Error::failed("PostgreSQL has left processes behind"));
         }
-        None => return Ok(OcfCode::NOT_RUNNING),
+        None => {
+            tolerate(Parting::answer_summons(&action.resource));
+            return Ok(OcfCode::NOT_RUNNING);
+        }
         // A standby has no server while it is empty, or is being rewound or replaced.
         Some(Goal::Standby) if action.channel.has_worker() => match action.status(SILENCE_MAX)? {
             Some(Status { report, .. }) if report.state == State::Crashed => cause = cause.or(report.error),

@@ -32,6 +32,7 @@ pub struct Options {
     pub role_checks: Option<SocketAddr>,
     /// `None` for the size of the data.
     pub kept_limit_bytes: Option<u64>,
+    pub needs_second_copy: bool,
     /// The first mistake in these parameters, which does not stop the database either.
     pub mistake: Option<String>,
 }
@@ -58,7 +59,11 @@ impl Options {
         let kept_limit = parameters.parse("kept_limit", "a size such as 20GB", parse_bytes);
         let authority =
             parameters.parse("tls_authority", "an absolute path", |it| it.starts_with('/').then_some(()));
+        let second_copy = parameters.flag("require_second_copy");
         let options = Options {
+            // A mistake in this one must not allow what the administrator has tried to forbid.
+            needs_second_copy: noted(second_copy, &mut mistakes)
+                .unwrap_or(text("require_second_copy").is_some()),
             replicas: noted(replicas, &mut mistakes).unwrap_or_default(),
             role_checks: noted(role_checks, &mut mistakes),
             kept_limit_bytes: noted(kept_limit, &mut mistakes).or(text("kept_limit").map(|_| u64::MAX)),

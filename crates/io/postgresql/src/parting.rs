@@ -1,21 +1,43 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The waiver of a member of a pair that is stopped or gives way (rule D20). No worker may be running.
 
+use crate::account::as_root;
 use crate::attributes::{Attributes, parsed};
 use crate::channel::{Channel, Note};
+use crate::journal::log;
 use crate::mandate::MandateFile;
 use crate::resource::Resource;
 use agents::native::{Error, Result, tolerate};
-use replication::{Attribute, Proof, Report, Reports, State, waiver};
+use ipc::ClientOptions;
+use ipc::blocking::Client;
+use messages::controller::Envelope;
+use model::{CompatLevel, NodeName};
+use replication::{Attribute, Proof, Report, Reports, is_restarting, is_summoned, waiver};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::{Duration, Instant};
+use xml::Element;
 
 /// The time that the other member gets to note a waiver. The attribute is gone once this node has shut down.
 const NOTICE_TIME: Duration = Duration::from_secs(2);
-/// The time after a failed promotion within which a stop is its recovery.
-const RECOVERY_TIME: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Has the cluster probe the resource on the other member's node, where no worker runs that could read the summons.
+pub fn summon(resource: &Resource, partner: &NodeName) {
+    log(format_args!("Asking {partner}, which does not run the resource, to agree that it is out of date"));
+    let primitive = Element::new("primitive").with_attr("id", &resource.id).with_attr("class", "ocf");
+    let primitive = primitive.with_attr("provider", "systole").with_attr("type", crate::NAME);
+    let request = Envelope::forget_history(crate::NAME, std::process::id(), primitive, partner, partner);
+    let request = request.to_xml(crate::NAME, CompatLevel::NEWEST.feature_set());
+    let sent = as_root(|| Client::connect("crmd", &ClientOptions::from_environment()))
+        .map_err(|error| error.to_string())
+        .and_then(|mut client| {
+            client.request(&request, Some(NOTICE_TIME)).map_err(|error| error.to_string())
+        });
+    if let Err(error) = sent {
+        log(format_args!("The controller does not answer: {error}"));
+    }
+}
 
 pub struct Parting<'r> {
     resource: &'r Resource,
@@ -43,14 +65,20 @@ impl<'r> Parting<'r> {
     /// Call this once the server has no process. Fails if the other member needs a waiver that cannot be stored: only fencing frees it then.
     pub fn end(mut self) -> Result<()> {
         let peers = self.peers();
-        // A sound member whose promotion has failed is only restarted, and the other may be the reason.
-        let is_restarting =
-            Channel::of(self.resource).age(Note::NotPromoted).is_some_and(|age| age < RECOVERY_TIME)
-                && self.own.has_vote
-                && self.own.ailment.is_none()
-                && self.own.state != State::Crashed
-                && peers.values().all(|report| report.primary().is_none());
-        if is_restarting { Ok(()) } else { self.waive(&peers) }
+        let not_promoted_for = Channel::of(self.resource).age(Note::NotPromoted);
+        if is_restarting(&self.own, &peers, not_promoted_for) { Ok(()) } else { self.waive(&peers) }
+    }
+
+    /// Waives for a member whose resource is stopped, if the other one has asked for that.
+    pub fn answer_summons(resource: &'r Resource) -> Result<()> {
+        let mut parting = Parting { resource, attributes: Attributes::new(resource), own: Report::default() };
+        let peers = parting.peers();
+        if !is_summoned(&resource.node, &peers) {
+            return Ok(());
+        }
+        parting.waive(&peers)?;
+        // The attribute of an earlier waiver is gone if the node has left the cluster since.
+        parting.attributes.set(Attribute::Waiver, MandateFile::open(resource).waiver().as_deref())
     }
 
     fn peers(&mut self) -> Reports {

@@ -336,3 +336,56 @@ fn members_that_have_missed_a_restore_are_promoted_only_with_consent() {
         database.all_have("2")
     });
 }
+
+/// Leaves one member with the rows up to 1, and the archive with row 2 on a later timeline. Returns that member and timeline.
+fn lose_all_but_one(
+    database: &Database,
+    archive: &Archive<'_>,
+    diverges: bool,
+) -> Result<(&'static str, String)> {
+    database.set("restore_command", &format!("cp {}/%f %p", archive.folder.display()))?;
+    database.set("copy_command", &format!("cp -aT {} %p", archive.backup().display()))?;
+    database.tool("crm_resource", &["--wait"])?;
+    let first = database.whole()?;
+    archive.write(first, 1)?;
+    database.all_have("1")?;
+    if diverges {
+        standbys(first).into_iter().try_for_each(|standby| database.stall(first, standby))?;
+        database.sql(first, "SET synchronous_commit = local; INSERT INTO t VALUES (9)")?;
+    }
+    database.set_standby(first, true)?;
+    let second = database.successor(first)?;
+    let segment = archive.write(second, 2)?;
+    archive.until_it_has(&segment)?;
+    standbys(first)
+        .into_iter()
+        .try_for_each(|node| database.tool("crm_standby", &["-N", node, "-v", "on"]).map(drop))?;
+    database.until("the stops", || NODES.iter().all(|node| database.postmaster(node).is_none()))?;
+    database.set_standby(first, false)?;
+    database.until_status_has(&format!("{first} waiting"))?;
+    Ok((first, segment[..8].to_owned()))
+}
+
+#[test]
+fn a_forced_promotion_replays_the_archive_and_takes_a_later_timeline() {
+    for (diverges, option, says, rows) in [
+        (false, "", "replays first", "1 2 3"),
+        (true, "", "restores a backup", "1 2 3"),
+        (false, " --ignore-archive", "are lost too", "1 3"),
+    ] {
+        Archive::test(|database, archive| {
+            archive.set("strict", true)?;
+            let (last, used) = lose_all_but_one(database, archive, diverges)?;
+            let command = format!("promote db-clone {last} --accept-loss{option}");
+            database.expect(&format!("{command} --dry-run"), 0, says)?;
+            database.expect(&format!("{command} --yes"), 0, "is promoted")?;
+            let segment = archive.write(last, 3)?;
+            ensure!(segment[..8] > *used, "{segment} follows the timeline {used}");
+            archive.until_it_has(&segment)?;
+            ensure!(database.kept(last).iter().any(|name| name.ends_with("-data")) == diverges);
+            ensure!(!database.log(last).contains("archive command failed"));
+            standbys(last).into_iter().try_for_each(|node| database.set_standby(node, false))?;
+            database.all_have(rows)
+        });
+    }
+}

@@ -146,3 +146,26 @@ fn a_replica_follows_each_primary_but_neither_confirms_nor_wins() {
         Ok(())
     });
 }
+
+/// Before version 17, PostgreSQL has neither such slots nor the setting, and must not be given that.
+#[test]
+fn subscribers_wait_for_the_standbys_that_stream() {
+    Database::test_with("wal_level = logical\n", |database| {
+        let primary = database.whole()?;
+        let has_failover = database.sql(primary, "SHOW server_version_num")?.parse::<u32>()? >= 170_000;
+        let option = if has_failover { ", failover => true" } else { "" };
+        database.sql(
+            primary,
+            &format!("SELECT pg_create_logical_replication_slot('feed', 'pgoutput'{option})"),
+        )?;
+        let awaited = "SELECT setting FROM pg_file_settings WHERE name = 'synchronized_standby_slots'";
+        let [one, other] = standbys(primary);
+        let until_awaits =
+            |node, slots: String| database.until_says(node, awaited, if has_failover { &slots } else { "" });
+        until_awaits(primary, format!("systole_{one},systole_{other}"))?;
+        database.set_standby(other, true)?;
+        until_awaits(primary, format!("systole_{one}"))?;
+        let of_standby = Vec::from_iter(standbys(one).map(|node| format!("systole_{node}")));
+        until_awaits(one, of_standby.join(","))
+    });
+}

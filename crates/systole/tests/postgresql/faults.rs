@@ -227,3 +227,26 @@ fn a_backup_of_a_standby_cannot_log_in_as_that_member() {
         Ok(())
     });
 }
+
+#[test]
+fn a_transaction_that_runs_long_gets_trial_commits_and_an_idle_database_none() {
+    Database::test(|database| {
+        let primary = database.whole()?;
+        let next_id = || {
+            Ok::<u64, anyhow::Error>(
+                database.sql(primary, "SELECT pg_snapshot_xmax(pg_current_snapshot())")?.parse()?,
+            )
+        };
+        let idle = next_id()?;
+        database.sql(primary, "SELECT pg_sleep(5)")?;
+        ensure!(next_id()? == idle, "an idle database was written to");
+        let mut psql = database.client("psql", primary)?;
+        let writes = "INSERT INTO t VALUES (1); SELECT pg_sleep(600)";
+        let mut client = psql.args(["-Xq", "postgres", "-c", writes]).stderr(Stdio::null()).spawn()?;
+        database.until("two trial commits", || next_id().is_ok_and(|id| id > idle + 2))?;
+        client.kill().and_then(|()| client.wait())?;
+        ensure!(database.sql(primary, "SELECT count(*) FROM pg_largeobject_metadata")? == "0");
+        ensure!(database.whole()? == primary);
+        Ok(())
+    });
+}

@@ -6,7 +6,9 @@ use super::kill_server;
 use anyhow::{Context, Result, ensure};
 use model::witness::{RULING_FILE, Ruling, Verdict};
 use nix::sys::signal::{Signal, kill};
+use std::io::Write as _;
 use std::os::unix::process::CommandExt as _;
+use std::process::{Child, Stdio};
 
 const ONE_COPY: &str = "has only one copy";
 
@@ -178,4 +180,107 @@ fn a_running_pair_is_taken_over_and_grows_to_three_without_a_restart() {
         ensure!(times_alone == 1, "the primary was alone again after the take-over");
         Ok(())
     });
+}
+
+#[test]
+fn either_member_starts_while_the_other_is_drained() {
+    Database::test_pair(
+        |_| Ok(()),
+        |database| {
+            for (row, drains_primary) in [(1, false), (2, true)] {
+                let primary = database.whole()?;
+                let drained = if drains_primary { primary } else { other(primary) };
+                database.run_all(false)?;
+                database.set_standby(drained, true)?;
+                database.run_all(true)?;
+                insert(database, database.successor(drained)?, row)?;
+                database.set_standby(drained, false)?;
+            }
+            database.all_have("1 2")
+        },
+    );
+}
+
+/// Returns superusers' sessions that sleep, until the server has room for no other.
+fn take_all_connections(database: &Database, node: &str) -> Result<Vec<Child>> {
+    let mut clients = Vec::new();
+    database.until("the last connection", || {
+        // The agent's own session has to go too.
+        let script = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'systole' AND backend_type = 'client backend'";
+        let sleeper = database.client("psql", node).and_then(|mut psql| {
+            psql.args(["-Xq", "postgres", "-c", script, "-c", "SELECT pg_sleep(600)"]);
+            Ok(psql.stdout(Stdio::null()).stderr(Stdio::null()).spawn()?)
+        });
+        clients.extend(sleeper);
+        clients.len() >= 25
+    })?;
+    Ok(clients)
+}
+
+#[test]
+fn a_primary_goes_on_alone_although_clients_have_all_its_connections() {
+    Database::test_pair(
+        |_| Ok(()),
+        |database| {
+            let primary = database.whole()?;
+            let receiver = database.process(other(primary), "walreceiver")?;
+            let mut psql = database.client("psql", primary)?;
+            let mut writer = psql.args(["-Xq", "postgres"]).stdin(Stdio::piped()).spawn()?;
+            let writers =
+                "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'psql' AND state = 'idle'";
+            database.until_says(primary, writers, "1")?;
+            let sleepers = take_all_connections(database, primary)?;
+            kill(receiver, Signal::SIGSTOP)?;
+            writer.stdin.take().context("no input")?.write_all(b"INSERT INTO t VALUES (1);")?;
+            database.until("the commit", || writer.try_wait().is_ok_and(|status| status.is_some()))?;
+            kill(receiver, Signal::SIGCONT)?;
+            ensure!(database.log(primary).contains("too many clients"));
+            database.until_says(other(primary), "TABLE t", "1")?;
+            sleepers
+                .into_iter()
+                .try_for_each(|mut client| Ok(client.kill().and_then(|()| client.wait()).map(drop)?))
+        },
+    );
+}
+
+#[test]
+fn a_paused_replay_holds_no_commit_up_that_waits_for_it() {
+    Database::test_pair(
+        |_| Ok(()),
+        |database| {
+            let primary = database.whole()?;
+            database.sql(primary, "ALTER DATABASE postgres SET synchronous_commit = remote_apply")?;
+            database.sql(other(primary), "SELECT pg_wal_replay_pause()")?;
+            insert(database, primary, 1)?;
+            database.until_status_has(ONE_COPY)?;
+            database.sql(other(primary), "SELECT pg_wal_replay_resume()")?;
+            ensure!(database.whole()? == primary);
+            Ok(())
+        },
+    );
+}
+
+#[test]
+fn commits_wait_for_a_second_copy_if_that_is_required() {
+    Database::test_pair(
+        |_| Ok(()),
+        |database| {
+            database.set("require_second_copy", "true")?;
+            database.tool("crm_resource", &["--wait"])?;
+            let primary = database.whole()?;
+            database.expect(&format!("node drain {} --yes", other(primary)), 113, "require_second_copy")?;
+            database.set_standby(other(primary), true)?;
+            database.until("the primary alone", || {
+                database.log(primary).trim_end().contains(&format!("The members are {primary}\n"))
+            })?;
+            let mut psql = database.client("psql", primary)?;
+            let mut client = psql.args(["-Xq", "postgres", "-c", "INSERT INTO t VALUES (1)"]).spawn()?;
+            database.until("the ailment", || database.log(primary).contains("too few standbys confirm"))?;
+            database.expect("status", 2, "require_second_copy is set")?;
+            ensure!(client.try_wait()?.is_none(), "the commit has one copy");
+            database.set_standby(other(primary), false)?;
+            ensure!(client.wait()?.success());
+            database.all_have("1")
+        },
+    );
 }

@@ -138,3 +138,31 @@ fn what_would_fail_the_next_start_or_copy_is_reported_now() {
         database.until_status_has("no problems")
     });
 }
+
+#[test]
+fn settings_that_pass_the_check_but_cannot_start_fall_back() {
+    Database::test(|database| {
+        // No machine has this much memory, in huge pages or otherwise.
+        database.set("settings", "shared_buffers=8000GB huge_pages=on work_mem=7MB")?;
+        database.until_status_has("wait for a restart on n1, n2")?;
+        database.run_all(false)?;
+        database.run_all(true)?;
+        database.until_status_has("runs with huge_pages=try shared_buffers=128 as before")?;
+        database.until("a commit", || {
+            database.primary().is_some_and(|node| database.sql(node, "INSERT INTO t VALUES (1)").is_ok())
+        })?;
+        NODES.into_iter().try_for_each(|node| database.until_says(node, "SHOW work_mem", "7MB"))?;
+        database.all_have("1")
+    });
+}
+
+#[test]
+fn a_weak_commit_of_a_role_or_a_database_is_reported() {
+    Database::test(|database| {
+        let primary = database.whole()?;
+        database.sql(primary, "CREATE ROLE app; ALTER ROLE app SET synchronous_commit = off")?;
+        database.until_status_has("synchronous_commit=off for the role app")?;
+        database.sql(primary, "DROP ROLE app; ALTER DATABASE template1 SET synchronous_commit = local")?;
+        database.until_status_has("synchronous_commit=local in the database template1")
+    });
+}

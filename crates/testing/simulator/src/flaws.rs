@@ -60,7 +60,10 @@ fn search_for(flaw: Flaw) -> Option<&'static str> {
         }
         StartsUnadmitted | WitnessTrustsDisk | WitnessContestForOne | WitnessNeverSlow
         | LeaseWithoutClaim => "--aimed",
-        PgAloneUnproven | PgSurvivorUnproven => "--postgresql",
+        PgAloneUnproven | PgSurvivorUnproven | PgForgetsEra | PgIgnoresArchive | PgIgnoresLinks
+        | PgWaitsForStopped | PgNeverTries | PgNeedsConnection | PgNeverFallsBack | PgGrowsUnproven => {
+            "--postgresql"
+        }
         FencingGivesUp
         | StopFollowsEdit
         | ProbeFollowsEdit

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Seeds of the PostgreSQL agent's core, and its mutants.
 
-use simulator::postgresql::{Action, Id, Loss, Opening, Plan, Run, Setup, World};
+use simulator::postgresql::{Action, Id, Loss, Plan, Run, Setup, World};
 
 #[test]
 fn seeds_lose_no_commit_and_become_whole() {
@@ -19,7 +19,7 @@ fn a_seed_always_gives_the_same_story() {
 
 /// Returns a whole cluster, and its primary.
 fn whole(nodes: usize, has_witness: bool) -> (Run, Id) {
-    let setup = Setup { nodes, members: nodes, opening: Opening::Founding, can_rewind: true, has_witness };
+    let setup = Setup { has_witness, ..Setup::of(nodes) };
     let mut run = Run::new(World::new(setup));
     run.apply(Action::Recover(0));
     let primary = run.world.promoted().unwrap();
@@ -123,6 +123,15 @@ fn seeds_catch_every_mutant() {
         ("commits survive", Flaw::PgMembersChangeAtOnce),
         ("commits survive", Flaw::PgAloneUnproven),
         ("commits survive", Flaw::PgSurvivorUnproven),
+        ("commits survive", Flaw::PgGrowsUnproven),
+        ("no replaced history", Flaw::PgForgetsEra),
+        ("the archive counts", Flaw::PgIgnoresArchive),
+        ("commits go on", Flaw::PgIgnoresLinks),
+        ("commits go on", Flaw::PgWaitsForStopped),
+        ("commits go on", Flaw::PgNeverTries),
+        ("no needless failover", Flaw::PgNeverTries),
+        ("commits go on", Flaw::PgNeedsConnection),
+        ("commits go on", Flaw::PgNeverFallsBack),
     ];
     crate::with_mutants(|| {
         for (check, mutant) in mutants {

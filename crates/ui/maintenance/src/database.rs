@@ -42,3 +42,11 @@ pub fn send(node: &NodeName, update: Update) -> Result<(), Failure> {
 pub fn is_promoted(cluster: &Cluster, database: &Database, node: &NodeName) -> bool {
     Placement::of(cluster, &database.root).promoted.as_ref() == Some(node) && database.primary().is_some()
 }
+
+/// Says what becomes of the commits of a primary that is the only member.
+pub(crate) const fn until_joined(database: &Database) -> &'static str {
+    match database.needs_second_copy {
+        true => "Its commits wait until another member streams, because require_second_copy is set.",
+        false => "Its commits have no second copy until another member has joined.",
+    }
+}

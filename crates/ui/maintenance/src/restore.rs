@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `systole restore`: makes a restored backup the database of all members (rule D16).
 
-use crate::database::{POLL_INTERVAL, is_promoted, node_name, read, refusal, send};
+use crate::database::{POLL_INTERVAL, is_promoted, node_name, read, refusal, send, until_joined};
 use advice::replicated::postgresql::{Database, Placement};
 use clap::Parser;
 use diagnostics::Failure;
@@ -86,7 +86,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
             format_args!("{node} is not restored, and {root} is stopped again: {reason}"),
         ));
     }
-    out.info(format_args!("{root} is restored, and promoted on {node}. Its commits have no second copy until another member has joined."))?;
+    out.info(format_args!("{root} is restored, and promoted on {node}. {}", until_joined(&database)))?;
     Ok(ExitCode::OK)
 }
 

@@ -19,17 +19,7 @@ pub(crate) fn forget(cluster: &Cluster, node: &str, history: &Element) -> Result
     for name in ["id", "class", "provider", "type"] {
         primitive.set_attr_opt(name, history.attr(name));
     }
-    // Controllers log each request's transition key, so supply a placeholder.
-    let operation = Element::new("rsc_op")
-        .with_attr("transition-key", format!("0:{process}:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx"))
-        .with_attr("on_node", node)
-        .with_child(primitive)
-        .with_child(Element::new("attributes").with_attr("crm_feature_set", version));
-    let reference = format!("lrm_delete-{CLIENT}-{process}-{}", history.id().unwrap_or_default());
-    let request = Envelope {
-        host_to: Some(router(cluster, node).to_owned()),
-        ..Envelope::request("lrm_delete", reference, "crmd", CLIENT).with_payload(operation)
-    };
+    let request = Envelope::forget_history(CLIENT, process, primitive, node, router(cluster, node));
     let mut client = Client::connect("crmd", &ClientOptions::from_environment())
         .map_err(|error| Failure::connection_failed(CONTROLLER, &error))?;
     let sent = client.request(&request.to_xml(CLIENT, version), Some(GRACE));

@@ -3,8 +3,8 @@
 
 use super::{Course, Member, Step, configure, has_vote, once_started, standby_settings};
 use crate::{
-    Condition, Era, Goal, Log, Members, Names, Outcome, Pledge, Proof, Quorum, Record, Report, Server,
-    Settings, Source, Standby, State, Timeline, View, Vote, elect,
+    Condition, Era, Goal, Log, Members, Names, Outcome, Pledge, Proof, Record, Report, Server, Settings,
+    Source, Standby, State, Timeline, View, Vote, elect,
 };
 use model::{Flaw, flaw};
 
@@ -41,29 +41,19 @@ impl Member {
     }
 
     fn campaign(&mut self, view: &View, record: &Record, standby: &Standby, log: &Log) -> Course {
-        let tally = |is_counted: &dyn Fn(&Report) -> bool| {
-            let own = Vote { node: &view.node, members: &record.members, log };
-            let all = view
-                .peers
-                .iter()
-                .filter(|(_, report)| report.system == Some(record.system) && is_counted(report))
-                .filter(|(node, report)| !view.refutes(record, node, report));
-            let votes =
-                all.filter_map(|(node, report)| report.vote(node)).chain(has_vote(view).then_some(own));
-            elect(&view.node, &votes.collect::<Vec<_>>())
-        };
-        let expected = tally(&|_| true);
+        let expected = tally(view, record, log, |_| true);
         let is_alone = goes_alone(view, record, &expected);
         let is_possible = expected.is_possible() || is_alone;
-        let is_forced = view.accepts_loss && !is_possible;
+        let archived = self.archived_timeline();
+        let is_forced = archived.is_some() && !is_possible;
         // The CIB may have been read only after the campaign had begun.
         self.campaign.take_if(|_| view.is_replaced() && !is_forced);
         // The worker may have missed a whole promotion and demotion.
-        let is_unused = |timeline| timeline > log.end.timeline;
+        let is_unused = |timeline| timeline > log.end.timeline && Some(timeline) > archived;
         let timeline = self.campaign.filter(|&it| is_unused(it) && !is_outbid(view, record, it));
         let Some(timeline) = timeline else {
             // A campaign that cannot win would only use up a number.
-            self.campaign = (is_possible || is_forced).then(|| next_timeline(view, record, log));
+            self.campaign = (is_possible || is_forced).then(|| next_timeline(view, record, log, archived));
             let pledge = self.campaign.map(|timeline| Step::Store(record.pledged(timeline, &view.node)));
             return (once_started(view, State::Waiting), pledge);
         };
@@ -76,14 +66,14 @@ impl Member {
             None => Members { timeline, ..record.members.clone() },
         };
         let pledge = Some(Pledge { timeline, candidate: view.node.clone() });
-        let source = match tally(&|report| report.is_frozen && report.pledge == pledge) {
+        let source = match tally(view, record, log, |report| report.is_frozen && report.pledge == pledge) {
             _ if is_forced || record.members == won => Ok(()),
             _ if is_alone => view.pair.is_taken(record).ok_or(None),
             Outcome::Elected => Ok(()),
             Outcome::Behind(node) => Err(Some(Source { node, timeline: None })),
             _ => Err(None),
         };
-        let quorum = Quorum::of(&view.node, &won, timeline);
+        let quorum = view.quorum(&won);
         let step =
             configure(view, Settings { source: source.clone().err().flatten(), quorum }).or_else(|| {
                 // A promotion replays only what recovery can reach, which may be less than the WAL's files have.
@@ -105,6 +95,23 @@ impl Member {
             });
         (State::Candidate, step)
     }
+}
+
+/// Returns the outcome of an election with this member's own vote and those of the counted reports.
+fn tally(view: &View, record: &Record, log: &Log, is_counted: impl Fn(&Report) -> bool) -> Outcome {
+    let own = Vote { node: &view.node, members: &record.members, log };
+    let all = view
+        .peers
+        .iter()
+        .filter(|(_, report)| report.system == Some(record.system) && is_counted(report))
+        .filter(|(node, report)| !view.refutes(record, node, report));
+    let votes = all.filter_map(|(node, report)| report.vote(node)).chain(has_vote(view).then_some(own));
+    elect(&view.node, &votes.collect::<Vec<_>>())
+}
+
+pub(super) fn can_win(view: &View, record: &Record, log: &Log) -> bool {
+    let expected = tally(view, record, log, |_| true);
+    expected.is_possible() || goes_alone(view, record, &expected)
 }
 
 /// Whether a member of a pair may do without its partner, and would have to wait for that one's vote.
@@ -133,11 +140,11 @@ fn is_outbid(view: &View, record: &Record, timeline: Timeline) -> bool {
     is_open && view.peers_of(record).any(|(_, report)| report.has_vote && is_taken(report))
 }
 
-fn next_timeline(view: &View, record: &Record, log: &Log) -> Timeline {
+fn next_timeline(view: &View, record: &Record, log: &Log, archived: Option<Timeline>) -> Timeline {
     if flaw::has(Flaw::PgReusesTimeline) {
         return log.end.timeline + 1;
     }
-    view.last_timeline(record.system).saturating_add(1)
+    view.last_timeline(record.system).max(archived.unwrap_or_default()).saturating_add(1)
 }
 
 /// The others join again like new members, since any of them may have records that this one lacks.

@@ -261,7 +261,17 @@ fn copy(view: &View, leader: &Leader<'_>, need: Need) -> Course {
         Some(Job::Copied(_)) => Some(Step::Replace),
         // A copy would slow the failover down, and a new database has no role for it yet.
         _ if leader.primary.stage == Stage::Unconfirmed => None,
+        _ if may_fetch(view, need) => Some(Step::Fetch(leader.log.clone(), leader.primary.oldest)),
         _ => Some(Step::Copy(leader.source(), need)),
     };
     (State::Copying, step)
+}
+
+/// Whether the archive may spare the member a copy. A restored backup has none of its WAL yet.
+fn may_fetch(view: &View, need: Need) -> bool {
+    let is_backup = view.data.as_ref().is_some_and(|data| data.is_backup)
+        && view.record.as_ref().is_none_or(|record| record.condition != Condition::Unusable);
+    view.archive.is_configured
+        && !view.archive.is_exhausted
+        && (need == Need::MissingWal || need == Need::Unusable && is_backup)
 }

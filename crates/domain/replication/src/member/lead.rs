@@ -2,9 +2,7 @@
 //! The primary: its confirmation by a majority, and changes of the members (rules D8, D11 and D17 to D20).
 
 use super::{Course, Member, Step, configure, found};
-use crate::{
-    Goal, Log, Lsn, Members, Names, Obstacle, Primary, Quorum, Record, Settings, Stage, State, Tenure, View,
-};
+use crate::{Goal, Log, Lsn, Members, Names, Obstacle, Primary, Record, Settings, Stage, State, View};
 use model::{Flaw, NodeName, flaw};
 use std::collections::BTreeMap;
 
@@ -14,10 +12,12 @@ pub(super) struct Leadership {
     /// A version of the members, and the end of the WAL after it had taken effect. No commit beyond that was confirmed by
     /// an earlier version.
     barrier: Option<(u32, Lsn)>,
-    /// The same for a pair, once every session is known to wait for the standby.
+    /// The same for two members, once every session is known to wait for the standby.
     last_alone: Option<(u32, Lsn)>,
     /// The end of the WAL at the previous decision, while this member is alone of two.
     previous_end: Option<Lsn>,
+    /// Whether a standby has held the commits up. A paused replay may have been the reason.
+    has_stalled: bool,
 }
 
 impl Leadership {
@@ -39,7 +39,7 @@ impl Leadership {
         primary: &mut Primary,
     ) -> Option<Step> {
         let members = &record.members;
-        let quorum = Quorum::of(&view.node, members, members.timeline);
+        let quorum = view.quorum(members);
         if let Some(step) = configure(view, Settings { source: None, quorum }) {
             return Some(step);
         }
@@ -52,17 +52,26 @@ impl Leadership {
         self.is_confirmed = members.has_majority(|node| has_all(node) && votes(node));
         let is_lone_half = members.names.len() == 1 && view.wanted.as_ref().is_some_and(|it| it.len() == 2);
         let previous_end = std::mem::replace(&mut self.previous_end, is_lone_half.then_some(log.end.lsn));
+        self.has_stalled |= view.pair.is_stalled;
+        let (has_stalled, last_alone) = (self.has_stalled, self.last_alone(view, members, log));
+        let has_lone_commits =
+            |node: &NodeName| last_alone.is_some() && flushed.get(node).copied() >= last_alone;
+        let is_second = |node: &NodeName| members.names.len() == 2 && members.names.contains(node);
         // Each commit will wait for this one standby, and the barrier can be hours old.
         let keeps_pace = |node: &NodeName| {
-            let is_sound =
-                view.peers.get(node).is_some_and(|it| it.state == State::Streaming && it.ailment.is_none());
+            let is_sound = view.peers.get(node).is_some_and(|it| {
+                it.state == State::Streaming && it.ailment.is_none() && !(it.is_paused && has_stalled)
+            });
             !is_lone_half || is_sound && previous_end.is_some() && flushed.get(node).copied() >= previous_end
         };
         let is_current = |node: &NodeName| {
             let report =
                 view.peers.get(node).filter(|it| it.has_vote && it.members.as_ref() == Some(members));
             *node == view.node
-                || has_all(node) && report.is_some() && keeps_pace(node)
+                || has_all(node)
+                    && report.is_some()
+                    && keeps_pace(node)
+                    && (!is_second(node) || has_lone_commits(node) || flaw::has(Flaw::PgGrowsUnproven))
                 || flaw::has(Flaw::PgMembersChangeAtOnce)
         };
         let mut next = next_members(view, members, is_current).filter(|_| members.has_majority(is_current));
@@ -72,7 +81,10 @@ impl Leadership {
                 return Some(store(next.unwrap_or_else(|| members.toggled(partner))));
             }
             primary.asks_for_waiver = next.take().is_some() || view.pair.is_stalled;
-            primary.confirms = self.confirmation(view, record, log, flushed.get(partner));
+            // Rule D18.
+            if has_lone_commits(partner) && view.may_confirm(record) {
+                primary.confirms = view.peers.get(partner).and_then(|report| report.tenure);
+            }
         }
         // Until then, `pg_rewind` misreads the timeline of this server, as its source and as its target.
         let is_awaited = view.is_overdue || view.peers.values().any(|report| report.state == State::Diverged);
@@ -82,26 +94,39 @@ impl Leadership {
         next.map(store)
     }
 
-    /// Rule D18. `flushed` is the partner's position.
-    fn confirmation(
-        &mut self,
-        view: &View,
-        record: &Record,
-        log: &Log,
-        flushed: Option<&Lsn>,
-    ) -> Option<Tenure> {
-        let members = &record.members;
-        self.last_alone.take_if(|(version, _)| *version != members.version || !view.pair.is_synchronous);
-        if !view.pair.is_synchronous {
-            return None;
-        }
-        let (_, last_alone) = self.last_alone.get_or_insert((members.version, log.end.lsn));
-        let has_all = flushed.is_some_and(|lsn| lsn >= last_alone);
-        view.peers.get(members.partner(&view.node)?)?.tenure.filter(|_| has_all && view.may_confirm(record))
+    /// Returns a position beyond which no commit was acknowledged without the other of two members (rule D11).
+    fn last_alone(&mut self, view: &View, members: &Members, log: &Log) -> Option<Lsn> {
+        self.last_alone.take_if(|(version, _)| *version != members.version || !view.is_synchronous);
+        view.is_synchronous.then(|| self.last_alone.get_or_insert((members.version, log.end.lsn)).1)
     }
 }
 
 impl Member {
+    /// A primary of a pair needs no SQL to go on alone.
+    pub(super) fn without_answer(&self, view: &View) -> Course {
+        let mut state = self.leading(view, None);
+        let (State::Primary(primary), Some(record), Goal::Primary) = (&mut state, &view.record, view.goal)
+        else {
+            return (state, None);
+        };
+        let members = &record.members;
+        let step = match members.partner(&view.node) {
+            _ if record.won(&view.node).is_none() || flaw::has(Flaw::PgNeedsConnection) => None,
+            Some(partner) if view.pair.is_taken(record) => {
+                Some(Step::Store(Record { members: members.toggled(partner), ..record.clone() }))
+            }
+            Some(_) => {
+                primary.asks_for_waiver = view.pair.is_stalled;
+                None
+            }
+            None if members.majority() == 1 => {
+                configure(view, Settings { source: None, quorum: view.quorum(members) })
+            }
+            None => None,
+        };
+        (state, step)
+    }
+
     pub(super) fn as_primary(&mut self, view: &View, flushed: &BTreeMap<NodeName, Lsn>) -> Course {
         self.campaign = None;
         let Some(record) = &view.record else { return found::without_record(view) };

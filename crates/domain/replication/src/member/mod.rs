@@ -4,14 +4,17 @@
 mod campaign;
 mod follow;
 mod found;
+mod invariants;
 mod lead;
 mod restore;
+mod salvage;
 
 use crate::{
-    Condition, Era, Goal, Job, Log, Lsn, Mandate, Obstacle, Position, Primary, Quorum, Record, Recovery,
-    Report, Server, Settings, Source, Stage, State, Timeline, View,
+    Condition, Era, Goal, Job, Log, Lsn, Mandate, Obstacle, Position, Primary, Prospect, Quorum, Record,
+    Recovery, Report, Server, Settings, Source, Stage, State, Survey, Timeline, View,
 };
 use model::{Flaw, NodeName, flaw};
+use salvage::Salvage;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Step {
@@ -19,6 +22,8 @@ pub enum Step {
     Store(Record),
     /// Starts the server as a standby, with settings that have no source (rule D3).
     Start(Settings),
+    /// Makes the next start use the settings of the last one that worked (rule D24).
+    FallBack,
     /// Begins a fast shutdown.
     Stop,
     /// Changes the settings of the running server, and ends a WAL receiver that has others.
@@ -34,6 +39,8 @@ pub enum Step {
     /// Begins a copy beside the data folder.
     Copy(Source, Need),
     CancelCopy,
+    /// Gets the next file of this history from the archive. The member needs its WAL at least up to the LSN.
+    Fetch(Log, Lsn),
     /// Begins to recover a restored backup up to its target, without clients.
     Recover,
     /// Sets the data aside, and puts the copy in its place. An interruption is made good before the next decision.
@@ -53,6 +60,8 @@ pub enum Need {
     NoRewind,
     /// The member has diverged, and no majority confirms the primary's timeline.
     Unconfirmed,
+    /// The member has diverged from the archive's newest history, and is to be promoted with that. Only a backup can help.
+    Salvage,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,6 +71,12 @@ pub struct Decision {
     pub step: Option<Step>,
     /// To be stored if it [may replace](Mandate::may_replace) the last one. It is on another disk, so its failure holds up no step.
     pub mandate: Option<Mandate>,
+    /// Whether the member may now be promoted without a majority.
+    pub accepts_loss: bool,
+    /// Asks what the archive has, for as long as the member needs a forced promotion (rule D22).
+    pub survey: Option<Survey>,
+    /// Whether the attribute of a restore is to be withdrawn, once the report keeps the others from an election (rule D16).
+    pub ends_restore: bool,
 }
 
 /// A state and the next step.
@@ -75,9 +90,38 @@ pub struct Member {
     leadership: Option<lead::Leadership>,
     /// Whether the server was stopped for a rewind, after it had replayed all of its WAL.
     may_rewind: bool,
+    salvage: Option<Salvage>,
+    /// Whether it has led or streamed since its start.
+    has_served: bool,
+    /// Whether its last report was that of a member without a primary.
+    is_waiting: bool,
 }
 
 impl Member {
+    /// Whether the whole database may have been stopped since this member last served.
+    pub const fn is_cold(&self) -> bool {
+        !self.has_served
+    }
+
+    /// Whether the next view needs [`View::restorer`]. A restore begins with all members stopped.
+    pub fn reads_restorer(&self, view: &View) -> bool {
+        self.is_cold() && !view.has_primary()
+    }
+
+    /// Whether [`View::announced`] has to be read again (rule D21), after the restorer. The administrator deletes the property to keep
+    /// an earlier history.
+    pub fn reads_era(&self, view: &View) -> bool {
+        let is_to_campaign = view.goal == Goal::Primary
+            && self.campaign.is_none()
+            && matches!(view.server, Server::Standby(_));
+        view.is_replaced()
+            || !view.has_primary() && (self.is_cold() || view.announced.is_none() || is_to_campaign)
+    }
+
+    pub const fn reads_consent(&self) -> bool {
+        self.is_waiting || self.salvage.is_some()
+    }
+
     pub fn decide(&mut self, view: &View) -> Decision {
         if view.goal != Goal::Primary || view.server == Server::Crashed {
             self.campaign = None;
@@ -85,12 +129,20 @@ impl Member {
         if !matches!(view.server, Server::Primary(_) | Server::Busy) {
             self.leadership = None;
         }
+        let has_primary = view.has_primary() || matches!(view.server, Server::Primary(_));
+        self.salvage.take_if(|salvage| has_primary || salvage.is_withdrawn(view));
         let (state, step) = self.course(view);
         let record = view.record.as_ref();
         // Voters release their pledges once a report shows that the campaign is over.
         let is_candidate =
             self.campaign.is_some_and(|it| record.is_some_and(|record| record.is_pledged(it, &view.node)));
         let state = if is_candidate { State::Candidate } else { state };
+        self.has_served |= state == State::Streaming || matches!(view.server, Server::Primary(_));
+        self.is_waiting = matches!(state, State::Waiting | State::Candidate);
+        let surveys = view.archive.is_configured && state == State::Waiting && salvage::is_stuck(view);
+        let prospect = view.holdings().map_or(Prospect::Pending, |it| it.prospect(view.archive.has_backups));
+        let is_salvaging = state == State::Recovering && self.salvage.is_some();
+        let is_restoring = matches!(state, State::Recovering | State::Blocked(Obstacle::NoBackup));
         let mut log = view.log().cloned();
         if let Some(log) = &mut log {
             log.forks.drain(..log.forks.len().saturating_sub(Log::FORKS_MAX));
@@ -112,9 +164,22 @@ impl Member {
             pledge: record.and_then(|record| record.pledge.clone()),
             is_frozen: view.is_frozen() || flaw::has(Flaw::PgVotesAttached),
             is_closed: matches!(&view.server, Server::Standby(standby) if standby.is_closed),
+            prospect: (surveys || is_salvaging).then_some(prospect),
             ..Report::default()
         };
-        Decision { mandate: view.next_mandate(&report), report, step }
+        Decision {
+            mandate: view.next_mandate(&report),
+            report,
+            step,
+            accepts_loss: self.archived_timeline().is_some(),
+            survey: Survey::of(view).filter(|_| surveys),
+            ends_restore: view.restorer.as_ref() == Some(&view.node) && !is_restoring,
+        }
+    }
+
+    /// Returns the archive's highest timeline, if a forced promotion may begin.
+    fn archived_timeline(&self) -> Option<Timeline> {
+        self.salvage.as_ref()?.result()
     }
 
     fn course(&mut self, view: &View) -> Course {
@@ -145,10 +210,13 @@ impl Member {
                 (self.leading(view, Some(Stage::Leaving)), None)
             }
             (_, Goal::Handover) => (State::Starting, None),
+            (Server::Crashed, _) if view.can_fall_back && !flaw::has(Flaw::PgNeverFallsBack) => {
+                (State::Starting, Some(Step::FallBack))
+            }
             (Server::Crashed, _) => (State::Crashed, None),
-            (Server::Busy, _) => (self.leading(view, None), None),
+            (Server::Busy, _) => self.without_answer(view),
             (Server::Primary(flushed), _) => self.as_primary(view, flushed),
-            (Server::Stopped | Server::Standby(_), _) => match primary(view) {
+            (Server::Stopped | Server::Standby(_), _) => match view.primary() {
                 Some((node, report)) => self.follow(view, node, report),
                 None => self.without_primary(view),
             },
@@ -164,10 +232,21 @@ impl Member {
 
     fn without_primary(&mut self, view: &View) -> Course {
         self.may_rewind = false;
-        if matches!(view.job, Some(Job::Copying(_) | Job::Copied(_))) {
+        let restorer = view.restorer.as_ref().filter(|node| **node != view.node);
+        let has_copy = matches!(view.job, Some(Job::Copying(_) | Job::Copied(_)));
+        if self.salvage.is_none() && restorer.is_none() && !has_copy {
+            self.salvage = Salvage::begin(view);
+        }
+        if let (Some(salvage), Some(record)) = (&mut self.salvage, &view.record)
+            && let Some(course) = salvage.course(view, record)
+        {
+            self.campaign = None;
+            return course;
+        }
+        if has_copy {
             return (State::Copying, Some(Step::CancelCopy));
         }
-        if let Some(node) = view.restorer.as_ref().filter(|node| **node != view.node) {
+        if let Some(node) = restorer {
             return (State::Blocked(Obstacle::Restoring(node.clone())), None);
         }
         let Some(data) = &view.data else { return (State::Empty, None) };
@@ -180,12 +259,6 @@ impl Member {
         }
         self.elect(view, record)
     }
-}
-
-/// Returns the primary that a member should follow. A report may be outdated, so there can be several.
-fn primary(view: &View) -> Option<(&NodeName, &Report)> {
-    let primaries = view.peers.iter().filter(|(_, report)| report.primary().is_some());
-    primaries.max_by_key(|(_, report)| &report.members)
 }
 
 /// Rules D2 and D21.
@@ -234,8 +307,8 @@ fn is_promoted_by_hand(view: &View, record: &Record) -> bool {
 /// Returns the settings of a standby. It names standbys that it does not have, so that no commit is acknowledged if it is
 /// promoted by hand.
 fn standby_settings(view: &View, source: Option<Source>) -> Settings {
-    let quorum = view.record.as_ref().and_then(|record| Quorum::of(&view.node, &record.members, 0));
-    Settings { source, quorum }
+    let quorum = view.record.as_ref().and_then(|record| view.quorum(&record.members));
+    Settings { source, quorum: quorum.map(|quorum| Quorum { timeline: 0, ..quorum }) }
 }
 
 /// Returns the step that gives the server these settings, if it lacks them.
@@ -303,8 +376,8 @@ mod tests {
 
     #[test]
     fn data_in_a_recovery_is_neither_started_nor_founded_nor_forced() {
-        let member =
-            View { server: Server::Stopped, goal: Goal::Primary, accepts_loss: true, ..standby(&[(1, 10)]) };
+        let mut member = View { server: Server::Stopped, goal: Goal::Primary, ..standby(&[(1, 10)]) };
+        member.consent = crate::view::tests::consent(&member);
         let peers =
             ["b", "c"].map(|node| (node.into(), Report { state: State::Empty, ..Report::default() })).into();
         let data = member.data.clone().map(|data| Data { is_standby: false, ..data });

@@ -3,7 +3,7 @@
 
 use crate::resource::NAME_BYTES_MAX;
 use model::NodeName;
-use replication::{Quorum, Timeline};
+use replication::{Quorum, Timeline, slots};
 use std::io;
 use std::path::Path;
 
@@ -40,10 +40,7 @@ pub const NAMES: [&str; 5] = [
 /// The values for [`NAMES`]. `None` leaves a setting as it is.
 pub type Values = [Option<String>; 5];
 
-/// The start of the names of the agent's slots.
-pub const SLOT_PREFIX: &str = "systole_";
-
-/// Returns a name for a node that is valid for a slot, and leaves room for [`SLOT_PREFIX`] or a timeline.
+/// Returns a name for a node that is valid for a slot, and leaves room for [`slots::PREFIX`] or a timeline.
 fn short_name(node: &NodeName, keeps: impl Fn(char) -> bool) -> String {
     const LENGTH_MAX: usize = NAME_BYTES_MAX - 20;
     let name = node.to_ascii_lowercase();
@@ -52,7 +49,7 @@ fn short_name(node: &NodeName, keeps: impl Fn(char) -> bool) -> String {
 }
 
 pub fn slot_name(node: &NodeName) -> String {
-    SLOT_PREFIX.to_owned() + &short_name(node, |it| it.is_ascii_alphanumeric())
+    slots::PREFIX.to_owned() + &short_name(node, |it| it.is_ascii_alphanumeric())
 }
 
 /// Rule D7. No primary has the timeline 0.

@@ -6,7 +6,7 @@ use super::settings::{self, Values};
 use super::sql::{Failure, Row, Session};
 use model::NodeName;
 use nix::unistd::Pid;
-use replication::{Lsn, Names, Position, Standby, Timeline};
+use replication::{Activity, Lsn, Names, Position, Progress, Standby, Timeline};
 use std::collections::BTreeMap;
 
 /// The receiver is in `pg_stat_wal_receiver` only once it has connected.
@@ -19,19 +19,14 @@ const STATE: &str = "SELECT *, substr(pg_walfile_name(flushed), 1, 8) AS timelin
     current_setting('restore_command') AS restore_command, current_setting('archive_mode') AS archive_mode,
     (extract(epoch FROM current_setting('recovery_min_apply_delay')::interval) * 1000)::bigint AS recovery_min_apply_delay,
     EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'RecoveryPause') AS is_paused,
-    EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'client backend' AND wait_event_type IN ('LWLock', 'IO')
-        AND wait_event ILIKE 'wal%') AS awaits_wal,
+    EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep') AS has_waiter,
+    EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'client backend' AND state = 'active'
+        AND (backend_xid IS NOT NULL OR wait_event_type = 'LWLock')) AS has_writer,
+    pg_snapshot_xmax(pg_current_snapshot()) AS completed,
     current_setting('synchronous_standby_names') AS synchronous_standby_names) AS state";
 
 const STANDBYS: &str =
     "SELECT application_name, flush_lsn, replay_lsn FROM pg_stat_replication WHERE state = 'streaming'";
-
-/// A standby's positions, as its primary knows them.
-#[derive(Clone, Copy)]
-pub struct Progress {
-    pub flushed: Lsn,
-    pub replayed: Lsn,
-}
 
 pub struct State(Row);
 
@@ -61,9 +56,9 @@ impl State {
         self.0.is("is_paused")
     }
 
-    /// Whether a session waits for the WAL to be written.
-    pub fn awaits_wal(&self) -> bool {
-        self.0.is("awaits_wal")
+    pub fn activity(&self) -> Activity {
+        let (has_writer, has_waiter) = (self.0.is("has_writer"), self.0.is("has_waiter"));
+        Activity { completed: self.0.get("completed").unwrap_or_default(), has_writer, has_waiter }
     }
 
     pub fn archive_mode(&self) -> Mode {

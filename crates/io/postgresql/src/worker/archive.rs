@@ -4,8 +4,8 @@
 //! Patroni (`_archive_ready_wals`) and CloudNativePG have a former primary archive its rest when it returns. It may never
 //! return, so here its successor does, through PostgreSQL's own archiver.
 
-use super::kept;
 use super::launch::configured;
+use super::{clock, kept};
 use crate::account::Account;
 use crate::journal::log;
 use crate::resource::Resource;
@@ -14,38 +14,21 @@ use crate::server::copy_whole;
 use crate::server::sql::Session;
 use crate::server::wal::{Mark, Wal};
 use agents::native::{Error, Result};
-use replication::{Archived, Log, Report, Server, Timeline, View};
-use std::collections::BTreeMap;
+use replication::{Archived, Backlog, Log, Queue, QueueChange, Report, Server, Timeline, View};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 /// The pause between two looks at a primary's archiver.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// A file that has waited this long is reported, since a command that hangs never fails.
-const WAIT_MAX: Duration = Duration::from_secs(60);
-/// The pause after which a postponed file is offered again, although nothing shows that the archive works.
-const RETRY_PAUSE: Duration = Duration::from_secs(30);
-/// A file is given up once it has failed this often, each time after the archive had taken another.
-const REFUSALS_MAX: u32 = 3;
-
-/// An earlier primary's file that has failed, and has lost its mark. The archive may have it already, and a command that
-/// refuses to overwrite would otherwise hold up all later files for ever.
-struct Postponed {
-    at: Instant,
-    /// The archiver's count at that time.
-    successes: u64,
-    refusals: u32,
-}
 
 pub struct Archive<'r> {
     resource: &'r Resource,
     /// As the server last had it.
     mode: Option<Mode>,
     archived: Option<Archived>,
-    /// The time of the last look at the archiver, and its count of failures then.
-    looked: Option<(Instant, u64)>,
-    postponed: BTreeMap<PathBuf, Postponed>,
+    looked_at: Option<Instant>,
+    backlog: Backlog,
     error: Option<String>,
     has_unnoted_gap: bool,
 }
@@ -56,8 +39,8 @@ impl<'r> Archive<'r> {
             resource,
             mode: None,
             archived: None,
-            looked: None,
-            postponed: BTreeMap::new(),
+            looked_at: None,
+            backlog: Backlog::default(),
             error: None,
             has_unnoted_gap: false,
         }
@@ -94,13 +77,13 @@ impl<'r> Archive<'r> {
                 let archives = self.mode.is_some() || !wal.ready().is_empty();
                 let known = self.archived.or_else(|| archives.then(|| wal.first_archived(log)));
                 self.archived = known.map(|known| wal.archived(known, log));
-                let is_due = self.looked.is_none_or(|(at, _)| at.elapsed() >= INTERVAL);
+                let is_due = self.looked_at.is_none_or(|at| at.elapsed() >= INTERVAL);
                 if let Some(session) = session.filter(|_| is_due && matches!(view.server, Server::Primary(_)))
                 {
                     self.error = self.watch(session, wal, log).unwrap_or_else(|error| Some(error.reason));
                 }
             }
-            None => (self.looked, self.postponed, self.error) = Default::default(),
+            None => (self.looked_at, self.backlog, self.error) = Default::default(),
         }
         (report.archived, report.archive_error) = (self.archived, self.error.clone());
         let unsettled = kept.iter().filter(|file| !wal.as_ref().is_some_and(|wal| self.settle(wal, file)));
@@ -114,8 +97,13 @@ impl<'r> Archive<'r> {
         })
     }
 
-    /// Queues the files of earlier primaries, before the promotion to `timeline`.
-    pub fn inherit(&mut self, account: &Account, timeline: Timeline, own: &Log) -> Result<()> {
+    /// Queues the files of earlier primaries, before the promotion to `timeline`. The archive has the history files up to `archived`.
+    pub fn inherit(
+        &mut self,
+        account: &Account,
+        [archived, timeline]: [Timeline; 2],
+        own: &Log,
+    ) -> Result<()> {
         // A server that has never opened has not told it.
         self.mode = self
             .mode
@@ -134,8 +122,9 @@ impl<'r> Archive<'r> {
                 }
             }
             // A recovery looks for later timelines only up to the first number without a file (`findNewestTimeLine`).
-            (own.end.timeline + 1..timeline)
-                .try_for_each(|skipped| Mark::Ready.set(&wal.history_file(skipped)))
+            (own.end.timeline + 1..timeline).try_for_each(|skipped| {
+                if skipped > archived { Mark::Ready } else { Mark::Done }.set(&wal.history_file(skipped))
+            })
         };
         queue().map_err(Error::during("queue the earlier WAL for the archive"))
     }
@@ -143,59 +132,39 @@ impl<'r> Archive<'r> {
     /// Keeps the archiver's queue moving. Returns what hinders it.
     fn watch(&mut self, session: &mut Session, wal: &Wal, log: &Log) -> Result<Option<String>> {
         let archiver = Archiver::read(session)?;
-        let before =
-            self.looked.replace((Instant::now(), archiver.failures)).map_or(0, |(_, failures)| failures);
-        let ready = wal.ready();
-        let failed = ready.iter().find(|file| Some(name(file)) == archiver.last_failed);
-        let is_inherited = |file: &&PathBuf| !name(file).starts_with(&format!("{:08X}", log.end.timeline));
-        if let Some(file) = failed.filter(is_inherited).filter(|_| archiver.failures != before) {
-            self.postpone(wal, file, &archiver)
-                .map_err(Error::during(format_args!("postpone {}", name(file))))?;
+        self.looked_at = Some(Instant::now());
+        let pending = self.archived.map(|known| wal.pending(&known, log)).unwrap_or_default();
+        let queue = Queue {
+            timeline: log.end.timeline,
+            successes: archiver.successes,
+            failures: archiver.failures,
+            last_failed: archiver.last_failed.clone(),
+            ready: wal.ready().iter().map(|file| (name(file), waited(file).unwrap_or_default())).collect(),
+            pending: pending.iter().map(|file| (name(file), Mark::of(file).is_some())).collect(),
+        };
+        let (changes, error) = self.backlog.review(clock::now(), &queue);
+        for change in changes {
+            self.apply(wal, change).map_err(Error::during("change the archiver's queue"))?;
             archiver.wake();
         }
-        let pending = self.archived.map(|known| wal.pending(&known, log)).unwrap_or_default();
-        self.postponed.retain(|file, _| pending.contains(file));
-        let is_due = |it: &Postponed| archiver.successes > it.successes || it.at.elapsed() >= RETRY_PAUSE;
-        for file in pending.iter().filter(|file| Mark::of(file).is_none()) {
-            if self.postponed.get(file).is_none_or(is_due) {
-                Mark::Ready.set(file).map_err(Error::during(format_args!("queue {}", name(file))))?;
-                archiver.wake();
-            }
-        }
-        Ok(match self.postponed.keys().next().or(failed) {
-            Some(file) => {
-                Some(format!("the archiving of {} fails; the server's log has the reason", name(file)))
-            }
-            None => ready.iter().any(|file| has_waited(file)).then(|| {
-                let seconds = WAIT_MAX.as_secs();
-                format!(
-                    "WAL has waited for over {seconds} s; archive_command hangs, is too slow, or is not set"
-                )
-            }),
-        })
+        Ok(error)
     }
 
-    fn postpone(&mut self, wal: &Wal, file: &Path, archiver: &Archiver) -> io::Result<()> {
-        let (successes, refusals) =
-            self.postponed.get(file).map_or((archiver.successes, 0), |it| (it.successes, it.refusals));
-        let refusals = refusals + u32::from(archiver.successes > successes);
-        // No recovery reads a file `.partial` or `.backup`.
-        let is_needed = wal.start_of(file).is_some() || file.extension().is_some_and(|it| it == "history");
-        if is_needed && refusals < REFUSALS_MAX {
-            let postponed = Postponed { at: Instant::now(), successes: archiver.successes, refusals };
-            self.postponed.insert(file.to_owned(), postponed);
-            return kept::remove(&Mark::Ready.file(file));
+    fn apply(&self, wal: &Wal, change: QueueChange) -> io::Result<()> {
+        match change {
+            QueueChange::Postpone(name) => kept::remove(&Mark::Ready.file(&wal.file(&name))),
+            QueueChange::Offer(name) => Mark::Ready.set(&wal.file(&name)),
+            QueueChange::GiveUp { name, keeps_copy } => {
+                log(format_args!(
+                    "Giving up {name}, an earlier primary's file that the archive does not take"
+                ));
+                if keeps_copy {
+                    let copy = kept::create(self.resource, kept::UNARCHIVED)?.join(format!("{name}.refused"));
+                    copy_whole(&wal.file(&name), &copy)?;
+                }
+                Mark::Done.set(&wal.file(&name))
+            }
         }
-        log(format_args!(
-            "Giving up {}, an earlier primary's file that the archive does not take",
-            name(file)
-        ));
-        // The archive may have the file only in part, or not at all.
-        if is_needed {
-            let copy = kept::create(self.resource, kept::UNARCHIVED)?.join(name(file) + ".refused");
-            copy_whole(file, &copy)?;
-        }
-        Mark::Done.set(file)
     }
 }
 
@@ -210,7 +179,6 @@ fn name(file: &Path) -> String {
     file.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
-fn has_waited(file: &Path) -> bool {
-    let since = Mark::Ready.file(file).metadata().and_then(|it| it.modified());
-    since.is_ok_and(|at| at.elapsed().is_ok_and(|age| age > WAIT_MAX))
+fn waited(file: &Path) -> Option<Duration> {
+    Mark::Ready.file(file).metadata().ok()?.modified().ok()?.elapsed().ok()
 }

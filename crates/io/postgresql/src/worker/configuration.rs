@@ -4,7 +4,6 @@
 
 use super::inspection::HBA_ERRORS;
 use super::launch::validate;
-use super::outside_slots::Outside;
 use super::remote::Remote;
 use crate::journal::log;
 use crate::server::settings::{self, last_line};
@@ -12,8 +11,9 @@ use crate::server::sql::Session;
 use crate::server::{Postmaster, read_bytes};
 use agents::native::{Error, Result};
 use nix::sys::signal::Signal;
-use replication::Report;
+use replication::slots::Outside;
 use replication::tuning::Tuning;
+use replication::{Names, Report};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -21,6 +21,8 @@ use std::time::{Duration, Instant};
 const LIST: &str = "systole.settings";
 /// With these, standbys keep copies of the primary's failover slots ("Replication Slot Synchronization" in the manual).
 const FOR_FAILOVER_SLOTS: [&str; 2] = ["sync_replication_slots", "hot_standby_feedback"];
+/// Keeps the subscribers of those slots from getting what the next primary may lack.
+const AWAITED_SLOTS: &str = "synchronized_standby_slots";
 /// The time for which an overridden change is reported.
 const WARNING_TIME: Duration = Duration::from_secs(600);
 
@@ -46,8 +48,13 @@ impl Configuration {
         Some(format!("it has undone a change of {names}, which the parameter settings gives"))
     }
 
-    /// Also has a running server reload them.
-    pub fn write_settings(&mut self, remote: &Remote<'_>, own: &Outside) -> Result<()> {
+    /// Also has a running server reload them. `awaited` are the standbys that subscribers have to wait for; `None` leaves that to the administrator.
+    pub fn write_settings(
+        &mut self,
+        remote: &Remote<'_>,
+        own: &Outside,
+        awaited: Option<&Names>,
+    ) -> Result<()> {
         let pgdata = &remote.resource.pgdata;
         let old = settings::read(pgdata).map_err(Error::during("read postgresql.auto.conf"))?;
         let listed = String::from_utf8_lossy(last_line(&old, LIST).unwrap_or_default()).into_owned();
@@ -61,6 +68,15 @@ impl Configuration {
             for name in FOR_FAILOVER_SLOTS {
                 wanted.0.entry(name.to_owned()).or_insert_with(|| "on".to_owned());
             }
+        }
+        let is_listed = listed.contains(&AWAITED_SLOTS);
+        // Until a primary has read its slots, the list stays.
+        let has_subscribers = own.has_failover_slots || known.map_or(is_listed, is_needed);
+        if let (Some(awaited), true) =
+            (awaited, has_subscribers && (is_listed || last_line(&old, AWAITED_SLOTS).is_none()))
+        {
+            let slots = Vec::from_iter(awaited.iter().map(settings::slot_name));
+            wanted.0.entry(AWAITED_SLOTS.to_owned()).or_insert_with(|| slots.join(","));
         }
         let is_missing =
             |(name, value): &(&String, &String)| last_line(&old, name) != Some(line(name, value).as_bytes());

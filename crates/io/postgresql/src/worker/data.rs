@@ -72,6 +72,7 @@ impl<'r> Folder<'r> {
                 checkpointed: 0,
                 can_rewind: false,
                 recovery: None,
+                is_backup: false,
             };
             return Reading::Done((!kept::is_empty(pgdata)).then_some(unknown));
         };
@@ -98,7 +99,8 @@ impl<'r> Folder<'r> {
         let is_on_own_timeline = self.log.as_ref().is_some_and(|log| log.end.timeline == checkpointed);
         let can_rewind = is_on_own_timeline || self.resource.version() >= Some(REWINDS_AFTER_ANY_SWITCH);
         // A base backup that has never run has no timeline of its own either.
-        let is_standby = server::is_standby(self.resource) || backup_checkpoint(pgdata).is_some();
+        let is_backup = backup_checkpoint(pgdata).is_some();
+        let is_standby = server::is_standby(self.resource) || is_backup;
         // The agent's own server has no target.
         let is_foreign = match seen.server {
             Server::Stopped => true,
@@ -113,6 +115,7 @@ impl<'r> Folder<'r> {
             is_standby,
             checkpointed,
             can_rewind,
+            is_backup,
         }))
     }
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Proves that the server's disks take writes (rule D15). Each has a thread, since a write that hangs cannot be interrupted.
+//! Tests whether the server's disks take writes (rule D15). Each has a thread, since a write that hangs cannot be interrupted.
 
+use super::tablespaces;
 use crate::journal::log;
 use crate::server::lacks_room;
-use replication::{Ailment, Symptom};
+use replication::{Ailment, DiskTest};
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
@@ -14,33 +14,56 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 const INTERVAL: Duration = Duration::from_secs(2);
-/// A disk that needs longer for a write is no better than the primary's.
-const PROMPT_TIME: Duration = Duration::from_secs(2);
 /// Backups and rewinds skip names that begin like this (`PG_TEMP_FILE_PREFIX`). The file has it only for a moment.
 const FILE: &str = "pgsql_tmp.systole";
+const BLOCK_BYTES: usize = 512;
+/// Eight of PostgreSQL's pages.
+const GROWTH_BYTES: usize = 64 << 10;
 
-/// The folder that stands for each device of the data, the WAL and the tablespaces.
-pub type Folders = BTreeMap<u64, PathBuf>;
-
-pub fn folders(pgdata: &Path) -> Folders {
-    let tablespaces = super::tablespaces::links(pgdata).into_iter().map(|(_, location)| location);
-    let all = tablespaces.chain([pgdata.join("pg_wal"), pgdata.to_owned()]);
-    all.filter_map(|folder| Some((folder.metadata().ok()?.dev(), folder))).collect()
+#[derive(Clone, PartialEq, Eq)]
+pub enum Folder {
+    Data(PathBuf),
+    Wal(PathBuf),
+    Tablespace(PathBuf),
 }
 
-#[derive(Default)]
-struct Results {
-    /// The start of the write that has not returned yet.
-    writing: Option<Instant>,
-    /// The time that the last write has taken; `None` if it has failed.
-    took: Option<Duration>,
-    /// The last error, and the time since which all writes have failed.
-    failure: Option<(Ailment, Instant)>,
+impl Folder {
+    fn path(&self) -> &Path {
+        let (Folder::Data(path) | Folder::Wal(path) | Folder::Tablespace(path)) = self;
+        path
+    }
+
+    fn has_tables(&self) -> bool {
+        match self {
+            Folder::Data(_) => true,
+            Folder::Wal(_) => false,
+            Folder::Tablespace(location) => tablespaces::has_tables(location),
+        }
+    }
+}
+
+/// The folders on each device.
+pub type Folders = BTreeMap<u64, Vec<Folder>>;
+
+pub fn folders(pgdata: &Path) -> Folders {
+    let tablespaces =
+        tablespaces::links(pgdata).into_iter().map(|(_, location)| Folder::Tablespace(location));
+    let mut folders = Folders::new();
+    for folder in
+        [Folder::Data(pgdata.to_owned()), Folder::Wal(pgdata.join("pg_wal"))].into_iter().chain(tablespaces)
+    {
+        if let Ok(metadata) = folder.path().metadata() {
+            folders.entry(metadata.dev()).or_default().push(folder);
+        }
+    }
+    folders
 }
 
 struct Disk {
-    folder: PathBuf,
-    results: Mutex<Results>,
+    /// The first takes the writes.
+    folders: Vec<Folder>,
+    /// With the start of the write that has not returned yet. `None` while the disk has only temporary objects.
+    results: Mutex<Option<(DiskTest, Option<Instant>)>>,
 }
 
 #[derive(Default)]
@@ -48,76 +71,77 @@ pub struct Disks(BTreeMap<u64, Arc<Disk>>);
 
 impl Disks {
     pub fn watch(&mut self, folders: &Folders) {
-        self.0.retain(|device, _| folders.contains_key(device));
-        for (&device, folder) in folders {
-            if let Entry::Vacant(entry) = self.0.entry(device) {
-                let disk = Arc::new(Disk { folder: folder.clone(), results: Mutex::default() });
-                let watched = Arc::downgrade(&disk);
-                match std::thread::Builder::new().spawn(move || test_repeatedly(&watched)) {
-                    Ok(_) => _ = entry.insert(disk),
-                    Err(error) => log(format_args!("Could not watch {}: {error}", folder.display())),
-                }
+        self.0.retain(|device, disk| folders.get(device) == Some(&disk.folders));
+        for (&device, folders) in folders {
+            let Some(first) = folders.first().filter(|_| !self.0.contains_key(&device)) else { continue };
+            let folder = first.path().display().to_string();
+            let untested =
+                DiskTest { folder, has_tables: !matches!(first, Folder::Wal(_)), ..DiskTest::default() };
+            let disk =
+                Arc::new(Disk { folders: folders.clone(), results: Mutex::new(Some((untested, None))) });
+            let (watched, path) = (Arc::downgrade(&disk), first.path().to_owned());
+            match std::thread::Builder::new().spawn(move || test_repeatedly(&watched, &path)) {
+                Ok(_) => _ = self.0.insert(device, disk),
+                Err(error) => log(format_args!("Could not watch {}: {error}", first.path().display())),
             }
         }
     }
 
-    pub fn symptoms(&self) -> Vec<Symptom> {
-        let of_disk = |disk: &Arc<Disk>| {
-            let results = disk.results();
-            let fails = results.failure.as_ref().map(|(ailment, at)| (ailment.clone(), at.elapsed()));
-            let hangs = results
-                .writing
-                .map(|at| (Ailment::DiskHangs(disk.folder.display().to_string()), at.elapsed()));
-            [fails, hangs]
-        };
-        self.0.values().flat_map(of_disk).flatten().collect()
-    }
-
-    /// Whether each has completed its last write quickly.
-    pub fn are_prompt(&self) -> bool {
-        let is_prompt = |disk: &Arc<Disk>| {
-            let results = disk.results();
-            results.took.is_some_and(|took| took < PROMPT_TIME)
-                && results.writing.is_none_or(|at| at.elapsed() < PROMPT_TIME)
-        };
-        !self.0.is_empty() && self.0.values().all(is_prompt)
+    pub fn tests(&self) -> Vec<DiskTest> {
+        let results = self.0.values().filter_map(|disk| disk.results().clone());
+        results.map(|(test, begun)| DiskTest { writing_for: begun.map(|at| at.elapsed()), ..test }).collect()
     }
 }
 
 impl Disk {
-    fn results(&self) -> MutexGuard<'_, Results> {
+    fn results(&self) -> MutexGuard<'_, Option<(DiskTest, Option<Instant>)>> {
         self.results.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn test(&self, path: &Path, file: &mut Option<File>) -> Option<DiskTest> {
+        let (begun, folder) = (Instant::now(), path.display().to_string());
+        if let Some((_, writing)) = &mut *self.results() {
+            *writing = Some(begun);
+        }
+        let has_tables = self.folders.iter().any(Folder::has_tables);
+        if !has_tables && self.folders.iter().all(|it| matches!(it, Folder::Tablespace(_))) {
+            return None;
+        }
+        let is_short_of_room = lacks_room(path).is_some();
+        let last = match write(path, file, is_short_of_room) {
+            Ok(()) => Ok(begun.elapsed()),
+            Err(error) if error.kind() == io::ErrorKind::StorageFull => {
+                Err(Ailment::DiskFull(folder.clone()))
+            }
+            Err(error) => Err(Ailment::DiskFails(format!("{folder} cannot be written: {error}"))),
+        };
+        Some(DiskTest { folder, has_tables, writing_for: None, last: Some(last), is_short_of_room })
     }
 }
 
-fn test_repeatedly(watched: &Weak<Disk>) {
+fn test_repeatedly(watched: &Weak<Disk>, path: &Path) {
     let mut file = None;
     while let Some(disk) = watched.upgrade() {
-        let begun = Instant::now();
-        disk.results().writing = Some(begun);
-        let written = write(&disk.folder, &mut file);
-        let failed =
-            written.err().map(|error| format!("{} cannot be written: {error}", disk.folder.display()));
-        let full = lacks_room(&disk.folder).map(|_| Ailment::DiskFull(disk.folder.display().to_string()));
-        let error = full.or(failed.map(Ailment::DiskFails));
-        let mut results = disk.results();
-        let since = results.failure.as_ref().map_or(begun, |(_, since)| *since);
-        let took = error.is_none().then(|| begun.elapsed());
-        *results = Results { writing: None, took, failure: error.map(|ailment| (ailment, since)) };
-        drop(results);
+        let test = disk.test(path, &mut file);
+        *disk.results() = test.map(|test| (test, None));
         drop(disk);
         std::thread::sleep(INTERVAL);
     }
 }
 
-/// Overwrites a block in place, as a commit does. That waits for no journal, and so not for other files' data.
-fn write(folder: &Path, open: &mut Option<File>) -> io::Result<()> {
+/// Overwrites a block in place, as a commit does. That waits for no journal, and so not for other files' data. With `grows`, the file
+/// also grows for a moment, as a table does.
+fn write(folder: &Path, open: &mut Option<File>, grows: bool) -> io::Result<()> {
     let create = || {
         let file = sys::files::create(&folder.join(FILE), 0o600)?;
         std::fs::remove_file(folder.join(FILE)).map(|()| file)
     };
     let file = open.take().map_or_else(create, Ok)?;
-    file.write_all_at(&[1; 512], 0).and_then(|()| file.sync_data())?;
+    file.write_all_at(&[1; BLOCK_BYTES], 0).and_then(|()| file.sync_data())?;
+    if grows {
+        let end = BLOCK_BYTES as u64;
+        file.write_all_at(&vec![1; GROWTH_BYTES], end).and_then(|()| file.set_len(end))?;
+    }
     *open = Some(file);
     Ok(())
 }

@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Gets the WAL that the primary no longer has from the archive, which spares the member a copy.
+//! Gets the WAL that the primary no longer has from the archive, which spares the member a copy. A forced promotion gets all that
+//! the archive has (rule D22).
 //!
 //! PostgreSQL's own `restore_command` would follow the newest timeline in the archive, which may be that of a trial restore.
-//! The agent asks only for the files of its primary's history (rule D7), and for none during an election (rule D3).
+//! The agent asks only for the files of one history (rule D7), and for none during an election (rule D3).
 
 use super::kept::remove;
 use super::remote::{Remote, shell};
 use crate::journal::log;
+use crate::resource::Resource;
 use crate::server::control::Label;
 use crate::server::free_bytes;
 use crate::server::wal::{Mark, Wal};
-use replication::{Condition, Log, Lsn, Need, Position, View};
+use agents::native::{Error, Result};
+use replication::{Log, Lsn, Position, View};
 use std::fs::File;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Child;
 use std::time::{Duration, Instant};
 
@@ -37,25 +40,40 @@ pub struct Fetch {
     /// The end of the segments that have been fetched.
     next: Lsn,
     failures: u32,
-    failed_at: Option<Instant>,
+    /// The time and the reason of the last.
+    failure: Option<(Instant, String)>,
 }
 
 impl Fetch {
-    /// Takes one step. Returns `false` if only a copy can help.
-    pub fn run(&mut self, remote: &Remote<'_>, view: &View, need: Need) -> bool {
-        let Some(command) = &remote.orders.options.restore_command else { return false };
-        let label = Label::read(&remote.resource.pgdata);
-        let is_unusable = view.record.as_ref().is_some_and(|it| it.condition == Condition::Unusable);
-        // A restored backup has none of its WAL yet.
-        let is_backup = need == Need::Unusable && label.is_some() && !is_unusable;
-        if self.failures >= ATTEMPTS_MAX || need != Need::MissingWal && !is_backup {
-            return false;
+    /// Puts the file of a command that has ended in place.
+    pub fn poll(&mut self, resource: &Resource) {
+        let collected = self.collect(resource);
+        self.note(collected);
+    }
+
+    /// Requests the next file of a history, whose WAL the member needs up to `until`.
+    pub fn run(&mut self, remote: &Remote<'_>, view: &View, history: &Log, until: Lsn) -> Result<()> {
+        if let Some((_, error)) = self.failure.as_ref().filter(|_| self.is_exhausted()) {
+            return Err(Error::failed(format!("Could not get WAL from the archive: {error}")));
         }
-        if let Err(error) = self.collect(remote).and_then(|()| self.request(remote, command, view, label)) {
+        let requested = self.request(remote, view.log(), history, until);
+        self.note(requested);
+        Ok(())
+    }
+
+    fn note(&mut self, result: io::Result<()>) {
+        if let Err(error) = result {
             log(format_args!("Could not get WAL from the archive: {error}"));
-            (self.failures, self.failed_at) = (self.failures + 1, Some(Instant::now()));
+            (self.failures, self.failure) = (self.failures + 1, Some((Instant::now(), error.to_string())));
         }
-        true
+    }
+
+    pub const fn end(&self) -> Lsn {
+        self.next
+    }
+
+    pub const fn is_exhausted(&self) -> bool {
+        self.failures >= ATTEMPTS_MAX
     }
 
     pub const fn is_running(&self) -> bool {
@@ -67,7 +85,7 @@ impl Fetch {
         let _ = std::mem::take(self).running.map(|mut it| it.child.kill().and_then(|()| it.child.wait()));
     }
 
-    fn collect(&mut self, remote: &Remote<'_>) -> io::Result<()> {
+    fn collect(&mut self, resource: &Resource) -> io::Result<()> {
         let has_ended = |it: &mut Request| {
             it.begun_at.elapsed() > COMMAND_TIME || !it.child.try_wait().is_ok_and(|status| status.is_none())
         };
@@ -81,7 +99,7 @@ impl Fetch {
                 file.display()
             )));
         }
-        let incoming = remote.resource.pgdata.join(INCOMING);
+        let incoming = resource.pgdata.join(INCOMING);
         File::open(&incoming)?.sync_all()?;
         std::fs::create_dir_all(file.with_file_name("archive_status"))
             .and_then(|()| Mark::Done.set(&file))?;
@@ -93,16 +111,17 @@ impl Fetch {
     fn request(
         &mut self,
         remote: &Remote<'_>,
-        command: &str,
-        view: &View,
-        label: Option<Label>,
+        own: Option<&Log>,
+        history: &Log,
+        until: Lsn,
     ) -> io::Result<()> {
-        if self.running.is_some() || self.failed_at.is_some_and(|at| at.elapsed() < RETRY_PAUSE) {
+        if self.running.is_some() || self.failure.as_ref().is_some_and(|(at, _)| at.elapsed() < RETRY_PAUSE) {
             return Ok(());
         }
-        let (file, next) = self.next_file(remote, view.log(), label)?;
+        let command = remote.orders.options.restore_command.as_ref().ok_or(io::ErrorKind::NotFound)?;
+        let (file, next) = self.next_file(&remote.resource.pgdata, own, history, until)?;
         if self.next == Lsn(0) && next > Lsn(0) {
-            log("Getting WAL from the archive, because the primary no longer has it");
+            log("Getting WAL from the archive, because no primary has it");
         }
         remove(&remote.resource.pgdata.join(INCOMING))?;
         let name = file.file_name().unwrap_or_default().to_string_lossy();
@@ -114,17 +133,15 @@ impl Fetch {
 
     fn next_file(
         &self,
-        remote: &Remote<'_>,
+        pgdata: &Path,
         own: Option<&Log>,
-        label: Option<Label>,
+        theirs: &Log,
+        until: Lsn,
     ) -> io::Result<(PathBuf, Lsn)> {
-        let (pgdata, leader) = (&remote.resource.pgdata, remote.primary());
-        let (theirs, oldest) = leader
-            .and_then(|it| Some((it.log.as_ref()?, it.primary()?.oldest)))
-            .ok_or(io::ErrorKind::NotFound)?;
+        let label = Label::read(pgdata);
         let of_label = label.as_ref().map(|it| Position { lsn: it.redo, ..it.checkpoint });
         let from = own.map(|log| log.end).or(of_label).filter(|&from| theirs.descends_from(from));
-        let from = from.ok_or_else(|| io::Error::other("the data is not from the primary's history"))?;
+        let from = from.ok_or_else(|| io::Error::other("the data is not from that history"))?;
         // Only a segment shows the size of segments.
         if let Some(first) =
             label.map(|it| pgdata.join("pg_wal").join(it.segment)).filter(|_| Wal::list(pgdata).is_err())
@@ -138,7 +155,7 @@ impl Fetch {
             return Ok((history, Lsn(0)));
         }
         let lsn = self.next.max(from.lsn);
-        if oldest.0.saturating_sub(lsn.0) > free_bytes(&pgdata.join("pg_wal")) / 2 {
+        if until.0.saturating_sub(lsn.0) > free_bytes(&pgdata.join("pg_wal")) / 2 {
             return Err(io::Error::other("the missing WAL would fill more than half of the free space"));
         }
         if lsn > theirs.end.lsn {

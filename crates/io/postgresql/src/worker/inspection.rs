@@ -22,6 +22,10 @@ const UNSAFE_SETTING: &str = "SELECT 'fsync=off' AS setting WHERE NOT current_se
     SELECT 'synchronous_commit=' || setting FROM (
         SELECT lower(setting) AS setting FROM pg_file_settings WHERE lower(name) = 'synchronous_commit' ORDER BY seqno DESC LIMIT 1
     ) AS last WHERE setting IN ('local', 'remote_write', 'off', 'false', 'no', '0') UNION ALL
+    SELECT concat_ws(' ', lower(item), 'for the role ' || rolname, 'in the database ' || datname)
+    FROM pg_db_role_setting CROSS JOIN unnest(setconfig) AS item
+        LEFT JOIN pg_roles AS role ON role.oid = setrole LEFT JOIN pg_database AS base ON base.oid = setdatabase
+    WHERE lower(item) ~ '^synchronous_commit=(local|remote_write|off|false|no|0)$' UNION ALL
     SELECT 'synchronous_commit=' || subsynccommit || ' in the subscription ' || subname FROM pg_subscription
     WHERE subenabled AND lower(subsynccommit) IN ('local', 'remote_write', 'off', 'false', 'no', '0')";
 
@@ -71,6 +75,13 @@ impl Inspection {
             unsafe_setting: session.rows(UNSAFE_SETTING)?.first().and_then(|row| row.get("setting")),
         })
     }
+}
+
+/// Whether the administrator's files say which standbys a subscriber waits for.
+pub fn has_own_standby_slots(session: &mut Session) -> Result<bool> {
+    let question = "SELECT FROM pg_file_settings
+        WHERE lower(name) = 'synchronized_standby_slots' AND sourcefile NOT LIKE '%/postgresql.auto.conf'";
+    Ok(!session.rows(question)?.is_empty())
 }
 
 /// Finds what does no harm to a running server, but would stop an election.

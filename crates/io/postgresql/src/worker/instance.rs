@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The running server, as the worker observes and controls it.
 
-use super::followers::Followers;
+use super::fallback;
 use super::launch::{exceeded_limits, launch, lowered_limits};
 use super::remote::Remote;
 use super::unanswered::Unanswered;
@@ -16,8 +16,7 @@ use crate::server::{self, Postmaster};
 use agents::native::{Error, Result};
 use model::NodeName;
 use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
-use replication::{Follower, Goal, Lsn, Names, Position, Server, Settings, Standby};
+use replication::{Activity, Goal, Lsn, Names, Position, Progress, Server, Settings, Standby};
 use rustix::process::{PidfdFlags, pidfd_open};
 use std::collections::BTreeMap;
 use std::os::fd::OwnedFd;
@@ -41,7 +40,7 @@ pub struct Observation {
     pub settings: Option<Settings>,
     /// 0 without a server.
     pub port: u16,
-    pub postmaster: Option<Pid>,
+    pub postmaster: Option<Postmaster>,
     /// A primary's position.
     pub flushed: Option<Position>,
     /// The end of a record that a primary has flushed. Its own position may be within one.
@@ -53,8 +52,8 @@ pub struct Observation {
     pub is_overdue: bool,
     pub is_promoting: bool,
     pub is_paused: bool,
-    /// Whether a session waits for the WAL to be written.
-    pub awaits_wal: bool,
+    /// `None` unless the server has answered as a primary.
+    pub sessions: Option<(BTreeMap<NodeName, Progress>, Activity)>,
     pub error: Option<String>,
 }
 
@@ -74,6 +73,17 @@ enum Phase {
     Crashed,
 }
 
+/// How the last start has gone. Each list has settings of the start before, as `NAME=VALUE`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Start {
+    /// The server has not answered yet.
+    Trying,
+    /// The server has exited before that, and its configuration differs from these.
+    Failed(Vec<String>),
+    FallingBack(Vec<String>),
+    Proved(Vec<String>),
+}
+
 pub struct Instance<'r> {
     resource: &'r Resource,
     account: &'r Account,
@@ -87,7 +97,7 @@ pub struct Instance<'r> {
     is_untouched: bool,
     /// The limits that a standby needs, although the configuration has lowered them.
     raised: Vec<String>,
-    followers: Followers,
+    start: Start,
     checkpointed_at: Option<Instant>,
     limits_checked_at: Option<Instant>,
     unanswered: Unanswered,
@@ -95,12 +105,11 @@ pub struct Instance<'r> {
 
 impl<'r> Instance<'r> {
     pub fn new(resource: &'r Resource, account: &'r Account) -> Instance<'r> {
-        let (phase, followers) = Default::default();
         Instance {
             resource,
             account,
-            phase,
-            followers,
+            phase: Phase::New,
+            start: Start::Proved(Vec::new()),
             child: None,
             postmaster: None,
             session: None,
@@ -117,13 +126,38 @@ impl<'r> Instance<'r> {
         self.session.as_mut().filter(|_| matches!(self.phase, Phase::Running | Phase::Primary(_)))
     }
 
-    /// Returns the server's main process, as at the last observation.
-    pub fn postmaster(&self) -> Option<Postmaster> {
-        self.postmaster.clone()
+    /// As in a [`replication::View`].
+    pub const fn can_fall_back(&self) -> bool {
+        matches!(self.start, Start::Failed(_))
     }
 
-    pub fn followers(&self) -> BTreeMap<NodeName, Follower> {
-        self.followers.get()
+    pub fn fall_back(&mut self) {
+        if let Start::Failed(earlier) = &mut self.start {
+            log(format_args!(
+                "The server does not start; trying {}, as at its last start",
+                earlier.join(" ")
+            ));
+            (self.start, self.phase) = (Start::FallingBack(std::mem::take(earlier)), Phase::Stopped);
+        }
+    }
+
+    /// Names the settings with which the running server differs from its configuration.
+    pub fn fallback_warning(&self) -> Option<String> {
+        let Start::Proved(earlier) = &self.start else { return None };
+        (!earlier.is_empty()).then(|| {
+            format!(
+                "its server did not start as configured, and runs with {} as before; correct the configuration, and restart it",
+                earlier.join(" ")
+            )
+        })
+    }
+
+    fn launch(&self, raised: &[String]) -> Result<Child> {
+        let earlier = match &self.start {
+            Start::FallingBack(earlier) | Start::Proved(earlier) => earlier.as_slice(),
+            Start::Trying | Start::Failed(_) => &[],
+        };
+        launch(self.resource, self.account, &[earlier, raised].concat())
     }
 
     /// Whether the server has ended since the last observation.
@@ -144,8 +178,7 @@ impl<'r> Instance<'r> {
             self.child.as_mut().is_some_and(|child| child.try_wait().is_ok_and(|status| status.is_none()));
         let (last, found) = (self.postmaster.take(), Postmaster::find(self.resource));
         if last.is_some_and(|last| found.as_ref().is_none_or(|it| it.pid != last.pid)) {
-            (self.session, self.written, self.is_untouched, self.followers) =
-                (None, None, false, Followers::default());
+            (self.session, self.written, self.is_untouched) = (None, None, false);
             (self.unanswered, self.limits_checked_at) = Default::default();
         }
         self.phase = match (self.phase, &found) {
@@ -157,7 +190,7 @@ impl<'r> Instance<'r> {
             server: Server::Busy,
             settings: None,
             port: found.as_ref().map_or(0, |it| it.port),
-            postmaster: found.as_ref().map(|it| it.pid),
+            postmaster: found.clone(),
             flushed: None,
             replicated: None,
             received: None,
@@ -165,7 +198,7 @@ impl<'r> Instance<'r> {
             is_overdue: false,
             is_promoting: matches!(self.phase, Phase::Promoting | Phase::Restarting),
             is_paused: false,
-            awaits_wal: false,
+            sessions: None,
             error: None,
         };
         match &found {
@@ -211,7 +244,7 @@ impl<'r> Instance<'r> {
         self.phase = match phase {
             Phase::New | Phase::Stopped | Phase::Stopping(_) => Phase::Stopped,
             Phase::Restarting => {
-                let child = launch(self.resource, self.account, &[]);
+                let child = self.launch(&[]);
                 self.child = child.inspect_err(|error| log(&error.reason)).ok();
                 self.phase = Phase::Promoting;
                 return Server::Busy;
@@ -219,6 +252,10 @@ impl<'r> Instance<'r> {
             Phase::Running if self.raise_limits() => Phase::Stopped,
             _ => Phase::Crashed,
         };
+        if self.phase == Phase::Crashed && self.start == Start::Trying {
+            let earlier = fallback::changed(self.resource, self.account);
+            self.start = if earlier.is_empty() { Start::Proved(earlier) } else { Start::Failed(earlier) };
+        }
         if self.phase == Phase::Stopped { Server::Stopped } else { Server::Crashed }
     }
 
@@ -243,11 +280,16 @@ impl<'r> Instance<'r> {
         seen: &mut Observation,
     ) -> std::result::Result<(), Failure> {
         let open = || Session::open(self.resource, postmaster, Instant::now() + PATIENCE);
+        self.session.take_if(|session| session.is_overdue());
         let session =
             self.session.take().map_or_else(open, Ok).map(|session| self.session.insert(session))?;
         let state = State::read(session)?;
-        (seen.archive_mode, seen.is_paused, seen.awaits_wal) =
-            (Some(state.archive_mode()), state.is_paused(), state.awaits_wal());
+        match &mut self.start {
+            Start::Trying => self.start = Start::Proved(Vec::new()),
+            Start::FallingBack(earlier) => self.start = Start::Proved(std::mem::take(earlier)),
+            Start::Failed(_) | Start::Proved(_) => {}
+        }
+        (seen.archive_mode, seen.is_paused) = (Some(state.archive_mode()), state.is_paused());
         seen.settings =
             self.written.as_ref().filter(|(_, values)| state.has(values)).map(|(it, _)| it.clone());
         let Some(Position { timeline, lsn }) = state.flushed() else {
@@ -274,12 +316,12 @@ impl<'r> Instance<'r> {
         }
         let standbys = standbys(session, nodes, timeline)?;
         let since = if let Phase::Primary(since) = self.phase { since } else { Instant::now() };
-        self.followers.update(Instant::now(), lsn, &standbys);
         (self.phase, seen.is_overdue, seen.is_promoting) =
             (Phase::Primary(since), since.elapsed() > CONFIRMATION_TIME, false);
         seen.replicated = standbys.values().map(|it| Position { timeline, lsn: it.replayed }).max();
-        seen.server = Server::Primary(standbys.into_iter().map(|(node, it)| (node, it.flushed)).collect());
-        seen.flushed = Some(Position { timeline, lsn });
+        seen.server = Server::Primary(standbys.iter().map(|(node, it)| (node.clone(), it.flushed)).collect());
+        (seen.flushed, seen.sessions) =
+            (Some(Position { timeline, lsn }), Some((standbys, state.activity())));
         Ok(())
     }
 
@@ -287,6 +329,7 @@ impl<'r> Instance<'r> {
     /// one that fails to answer for any other reason is treated alike, so that it can still vote (rule D3).
     fn interpret(&mut self, failure: Failure, has_primary: bool, seen: &mut Observation) {
         self.session = None;
+        seen.settings = self.written.as_ref().map(|(settings, _)| settings.clone());
         let is_standby = self.phase == Phase::Running && server::is_standby(self.resource);
         let is_transient = matches!(&failure, Failure::Refused(refusal) if refusal.is_transient);
         let is_closed = match &failure {
@@ -311,12 +354,14 @@ impl<'r> Instance<'r> {
         let standby =
             Standby { replayed: None, is_receiving, is_closed, is_streaming: false, later_timeline: None };
         seen.server = Server::Standby(standby);
-        seen.settings = self.written.as_ref().map(|(settings, _)| settings.clone());
     }
 
     pub fn start(&mut self, settings: &Settings, remote: &Remote<'_>) -> Result<()> {
         let values = self.write(settings, remote)?;
-        self.child = Some(launch(self.resource, self.account, &self.raised)?);
+        if !matches!(self.start, Start::FallingBack(_)) {
+            self.start = Start::Trying;
+        }
+        self.child = Some(self.launch(&self.raised)?);
         (self.phase, self.written, self.is_untouched) =
             (Phase::Running, Some((settings.clone(), values)), true);
         Ok(())

@@ -206,13 +206,20 @@ impl<'r> Jobs<'r> {
         self.account.create_folder(&self.resource.pgdata)?;
         self.label_like(&self.resource.pgdata, &self.copy_folder())?;
         // Old data can have a vote, which only a copy from the primary passes on.
-        let may_restore =
-            need == Need::Empty && !self.has_tried_backup && remote.orders.options.restore_command.is_some();
+        let may_restore = need == Need::Salvage
+            || need == Need::Empty
+                && !self.has_tried_backup
+                && remote.orders.options.restore_command.is_some();
         let mut command = match remote.orders.options.copy_command.as_ref().filter(|_| may_restore) {
             Some(line) => {
-                log("Copying the database from a backup, because the data folder is empty");
+                if !kept::is_empty(&self.resource.pgdata) {
+                    self.check_room_for_data()?;
+                }
+                log(format_args!("Copying the database from a backup, because {need}"));
+                let own = || Some(Control::read(&self.resource.pgdata).ok()?.system);
                 self.account.create_folder(&self.copy_folder())?;
-                (self.has_tried_backup, self.from_backup) = (true, remote.primary().and_then(|it| it.system));
+                (self.has_tried_backup, self.from_backup) =
+                    (true, remote.primary().and_then(|it| it.system).or_else(own));
                 let mut command = shell(self.resource, self.account, line, &[("%p", "\"$SYSTOLE_COPY\"")]);
                 command.env("SYSTOLE_COPY", self.copy_folder());
                 command
@@ -226,11 +233,14 @@ impl<'r> Jobs<'r> {
         self.spawn(&mut command, Job::Copying(source.clone()))
     }
 
-    fn base_backup(&mut self, remote: &Remote<'_>, node: &NodeName) -> Result<Command> {
+    fn check_room_for_data(&self) -> Result<()> {
         let pgdata = &self.resource.pgdata;
-        if !kept::is_empty(pgdata) {
-            let has_wal_elsewhere = pgdata.join("pg_wal").is_symlink();
-            check_room(pgdata, self.is_mount_point() || has_wal_elsewhere)?;
+        check_room(pgdata, self.is_mount_point() || pgdata.join("pg_wal").is_symlink())
+    }
+
+    fn base_backup(&mut self, remote: &Remote<'_>, node: &NodeName) -> Result<Command> {
+        if !kept::is_empty(&self.resource.pgdata) {
+            self.check_room_for_data()?;
         }
         let mut command = program(self.resource, self.account, "pg_basebackup")?;
         for location in remote.tablespaces(node)? {

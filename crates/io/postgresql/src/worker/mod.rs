@@ -6,18 +6,19 @@ mod access;
 mod announcement;
 mod archive;
 mod checks;
+mod clock;
 mod configuration;
 mod data;
 mod disks;
 mod explanation;
+mod fallback;
 mod fetch;
-mod followers;
 mod inspection;
 mod instance;
 mod jobs;
 mod kept;
 mod launch;
-mod outside_slots;
+mod links;
 mod own_files;
 mod pair;
 mod pruning;
@@ -27,12 +28,13 @@ mod recovery;
 mod remote;
 mod replay;
 mod slots;
-mod stall;
 mod stamp;
 mod status;
 mod steps;
+mod survey;
 mod synchrony;
 mod tablespaces;
+mod trial;
 mod unanswered;
 mod unlogged;
 mod upkeep;
@@ -62,13 +64,13 @@ pub use record::note_end;
 use remote::Remote;
 use replay::Replay;
 use replication::{
-    Ailment, Attribute, Data, Decision, Goal, Hosts, Job, Mandate, Member, Names, Obstacle, Pair, Report,
-    Reports, Server, State, Step, View,
+    Ailment, Attribute, Commits, Consent, Data, Decision, Followers, Goal, Hosts, Job, Mandate, Member,
+    Names, Pair, Report, Reports, Round, Server, State, Step, View,
 };
-use stall::Stall;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use steps::Parts;
+use survey::Surveyor;
 use synchrony::Synchrony;
 use upkeep::Upkeep;
 use voice::{Findings, Voice};
@@ -104,11 +106,7 @@ pub fn run(parameters: &Parameters) -> Result<()> {
         let report = Report { ailment, ..Report::default() };
         // A primary's last report stands, so that its standbys stay connected.
         if orders.goal != Goal::Primary {
-            voice.speak(
-                &mut attributes,
-                Findings { report: report.clone(), ..Findings::default() },
-                &Reports::new(),
-            );
+            voice.speak(&mut attributes, Findings::of(report.clone()), &Reports::new());
         }
         listener.wait(GLANCE_MAX, None);
         listener.tell(&Status { report, ..Status::default() });
@@ -134,7 +132,8 @@ struct Worker<'r> {
     member: Member,
     parts: Parts<'r>,
     access: Access,
-    stall: Stall,
+    followers: Followers,
+    surveyor: Surveyor,
     lookout: Lookout,
     synchrony: Synchrony,
     pruning: Pruning,
@@ -146,11 +145,12 @@ struct Worker<'r> {
     /// The orders and the delay of the last decision.
     orders: Option<(Orders, Option<u32>)>,
     /// When those have changed, until the server's connection has followed.
-    reordered_at: Option<Instant>,
+    reordered_at: Option<model::Instant>,
     replay: Replay,
     has_observed: bool,
-    /// The worker's start, unless its server has been a primary since.
-    cold_since: Option<Instant>,
+    started_at: Instant,
+    /// The last invariant that the core has violated.
+    violation: Option<&'static str>,
     /// Whether the log says so already.
     was_superseded: bool,
     /// Whether the last decision has changed the mandate, so that the next is due at once.
@@ -191,7 +191,8 @@ impl<'r> Worker<'r> {
                 target: None,
             },
             access: Access::default(),
-            stall: Stall::default(),
+            followers: Followers::default(),
+            surveyor: Surveyor::default(),
             lookout: Lookout::default(),
             synchrony: Synchrony::default(),
             pruning: Pruning::default(),
@@ -202,7 +203,8 @@ impl<'r> Worker<'r> {
             reordered_at: None,
             replay: Replay::default(),
             has_observed: false,
-            cold_since: Some(Instant::now()),
+            started_at: Instant::now(),
+            violation: None,
             was_superseded: false,
             has_new_mandate: false,
             status: Status::default(),
@@ -227,7 +229,7 @@ impl<'r> Worker<'r> {
                 }
                 last_step = step;
             }
-            let is_alarmed = self.access.is_alarmed() || self.lookout.is_polling();
+            let is_alarmed = self.access.contacts().is_alarmed() || self.lookout.is_polling();
             let pause_max = match (self.parts.fetch.is_running(), is_alarmed) {
                 (true, _) => FETCH_PAUSE,
                 (false, true) => ALARM_PAUSE,
@@ -262,7 +264,13 @@ impl<'r> Worker<'r> {
     /// Returns the step that was carried out.
     fn decide(&mut self, orders: &Orders) -> Option<Step> {
         let (view, seen) = self.look(orders)?;
-        let Decision { mut report, step, mandate } = self.member.decide(&view);
+        let decision = self.member.decide(&view);
+        if let Err(invariant) = decision.check_invariants(&view)
+            && self.violation.replace(invariant) != Some(invariant)
+        {
+            log(format_args!("Bug: {:?} violates the invariant that {invariant}", decision.step));
+        }
+        let Decision { mut report, step, mandate, accepts_loss, survey, ends_restore } = decision;
         self.has_new_mandate = mandate.is_some_and(|mandate| self.voice.store_mandate(mandate));
         if self.has_new_mandate {
             self.changed_at = Instant::now();
@@ -275,21 +283,26 @@ impl<'r> Worker<'r> {
                 "This member has had a later record, so its disk is an older one; it votes again once it has caught up",
             );
         }
-        // A member's replay is never delayed, since a failover would wait for it.
-        let may_delay = orders.goal != Goal::Primary && !report.is_member(&view.node);
-        let is_wanted = view.wanted.as_ref().is_some_and(|wanted| wanted.contains(&view.node));
-        let delay_ms =
-            if may_delay && !is_wanted { orders.options.replicas.delay_ms(&view.node) } else { Some(0) };
+        let delay_ms = if view.may_delay_replay(&report) {
+            orders.options.replicas.delay_ms(&view.node)
+        } else {
+            Some(0)
+        };
         (report.is_delayed, report.is_paused) = (delay_ms > Some(0), seen.is_paused);
         let (resource, account, channel) = (self.resource, self.account, self.channel);
         let remote = Remote { resource, account, channel, orders, peers: &view.peers, delay_ms };
         self.follow_orders(&remote, &view);
         self.parts.archive.run(seen.archive_mode, self.parts.instance.session(), &view, &mut report);
         self.failure = self.failure.take().filter(|(failed, ..)| Some(failed) == step.as_ref());
+        self.surveyor.run(survey, &remote);
+        self.rate_followers(&view, &seen, &mut report);
         self.tend(&remote, &view, &seen, &mut report);
         self.complete(&remote, &view, &seen, &mut report);
-        self.publish(orders, &view, &seen, report);
-        if !matches!(step, Some(Step::Copy(..))) {
+        self.publish(orders, &view, &seen, report, accepts_loss);
+        if ends_restore {
+            self.attributes.set(Attribute::Restore, None).unwrap_or_else(|error| log(error.reason));
+        }
+        if !matches!(step, Some(Step::Copy(..) | Step::Fetch(..))) {
             self.parts.fetch.cancel();
         }
         let is_paused = self.failure.as_ref().is_some_and(|(_, at, _)| at.elapsed() < RETRY_PAUSE);
@@ -308,7 +321,7 @@ impl<'r> Worker<'r> {
         let (orders, delay_ms) = (remote.orders, remote.delay_ms);
         if self.orders.as_ref().is_none_or(|(old, delay)| (old, *delay) != (orders, delay_ms)) {
             let old = self.orders.replace((orders.clone(), delay_ms));
-            self.reordered_at = Some(Instant::now());
+            self.reordered_at = Some(clock::now());
             if old.is_some_and(|(old, _)| old.options != orders.options) {
                 self.parts.upkeep.reload();
             }
@@ -317,7 +330,7 @@ impl<'r> Worker<'r> {
         self.reordered_at.take_if(|since| {
             self.parts
                 .instance
-                .recheck(remote, |source| is_detached || self.access.has_reached(source, *since))
+                .recheck(remote, |source| is_detached || self.access.contacts().has_reached(source, *since))
         });
     }
 
@@ -326,15 +339,12 @@ impl<'r> Worker<'r> {
         let (job, peers) = (self.parts.jobs.poll(), parsed(&self.values));
         if let Err(error) = self.parts.jobs.resume() {
             let report = Report { state: State::Copying, error: Some(error.reason), ..Report::default() };
-            self.voice.speak(
-                &mut self.attributes,
-                Findings { report: report.clone(), ..Findings::default() },
-                &peers,
-            );
+            self.voice.speak(&mut self.attributes, Findings::of(report.clone()), &peers);
             self.listener.tell(&Status { report, ..Status::default() });
             return None;
         }
         self.parts.record.look_again(self.resource);
+        self.parts.fetch.poll(self.resource);
         server::archiver::end_command(self.resource, false);
         let members = self.parts.record.get().into_iter().flat_map(|record| &record.members.names);
         let nodes: Names = members.chain(self.values.keys()).cloned().collect();
@@ -346,25 +356,27 @@ impl<'r> Worker<'r> {
             return None;
         };
         let mut view = self.view(orders, &seen, data, job, peers);
-        view.accepts_loss = self.has_consent(&view);
+        if self.member.reads_consent() {
+            view.consent = self.attributes.own(Attribute::AcceptLoss).as_deref().and_then(Consent::parse);
+        }
+        // A primary that does not answer for a moment keeps its proof.
+        view.is_synchronous = (view.server != Server::Busy || view.goal != Goal::Primary)
+            && self.synchrony.poll(self.resource, seen.postmaster.clone().filter(|_| view.needs_synchrony()));
         view.pair = self.pair(&view);
-        // A restore begins with all members stopped.
-        if self.cold_since.is_some() && !has_primary {
+        if self.member.reads_restorer(&view) {
             view.restorer = self.attributes.query(Attribute::Restore).unwrap_or_default().into_keys().next();
         }
-        self.learn_era(&mut view, has_primary);
+        self.learn_era(&mut view);
         Some((view, seen))
     }
 
-    /// Rule D21. An era begins only while this member is stopped or sees its primary, so a failover need not ask again. Call this after
-    /// reading the attribute of a restore, which is withdrawn after the announcement.
-    fn learn_era(&mut self, view: &mut View, has_primary: bool) {
+    /// Rule D21. Call this after reading the attribute of a restore, which is withdrawn after the announcement.
+    fn learn_era(&mut self, view: &mut View) {
         let (announcement, system) =
             (&mut self.parts.announcement, view.data.as_ref().map(|data| data.system));
         view.announced = announcement.era_of(system);
         self.unread = None;
-        // The administrator deletes the property to keep the earlier history.
-        if view.is_replaced() || !has_primary && (self.cold_since.is_some() || view.announced.is_none()) {
+        if self.member.reads_era(view) {
             let result = announcement.read(self.resource);
             view.announced = announcement.era_of(system);
             self.unread = result.err().filter(|_| view.announced.is_none()).map(|error| error.reason);
@@ -372,7 +384,7 @@ impl<'r> Worker<'r> {
     }
 
     fn view(
-        &self,
+        &mut self,
         orders: &Orders,
         seen: &Observation,
         data: Option<Data>,
@@ -384,7 +396,8 @@ impl<'r> Worker<'r> {
             node: node.clone(),
             goal: orders.goal,
             wanted: orders.hosts.as_ref().map(Hosts::names),
-            accepts_loss: false,
+            needs_second_copy: orders.options.needs_second_copy,
+            consent: None,
             is_replica: orders.options.replicas.host(node).is_some(),
             restorer: None,
             announced: None,
@@ -397,6 +410,15 @@ impl<'r> Worker<'r> {
             job,
             target: self.parts.target,
             is_overdue: seen.is_overdue,
+            is_synchronous: false,
+            can_fall_back: self.parts.instance.can_fall_back(),
+            archive: replication::Archive {
+                is_configured: orders.options.restore_command.is_some(),
+                has_backups: orders.options.copy_command.is_some(),
+                fetched: self.parts.fetch.end(),
+                is_exhausted: self.parts.fetch.is_exhausted(),
+                holdings: self.surveyor.holdings(),
+            },
             peers,
             pair: Pair::default(),
         }
@@ -404,37 +426,26 @@ impl<'r> Worker<'r> {
 
     fn pair(&mut self, view: &View) -> Pair {
         let partner = view.record.as_ref().and_then(|record| record.members.partner(&view.node));
-        let quorum = view.settings.as_ref().and_then(|settings| settings.quorum.as_ref());
-        let waits = partner.is_some()
-            && matches!(view.server, Server::Primary(_))
-            && quorum.is_some_and(|it| it.needed > 0);
-        // A primary that does not answer for a moment keeps its proof.
-        let is_synchronous = (view.server != Server::Busy || view.goal != Goal::Primary)
-            && self.synchrony.poll(self.resource, self.parts.instance.postmaster().filter(|_| waits));
         let Some(partner) = partner else {
             self.lookout = Lookout::default();
             return Pair::default();
         };
         let seen = self.lookout.look(&mut self.attributes, partner, view.peers.get(partner));
-        Pair {
-            mandate: self.voice.mandate(),
-            is_stalled: self.stall.is_by_standbys(),
-            is_synchronous,
-            ..seen
-        }
+        Pair { mandate: self.voice.mandate(), is_stalled: self.voice.is_stalled(), ..seen }
     }
 
-    /// Rule D12.
-    fn has_consent(&mut self, view: &View) -> bool {
-        let is_asking = matches!(self.status.report.state, State::Waiting | State::Candidate);
-        let Some(log) = view.log().filter(|_| is_asking) else { return false };
-        self.attributes.own(Attribute::AcceptLoss) == Some(log.end.to_string())
+    /// A primary that does not answer keeps its last ratings.
+    fn rate_followers(&mut self, view: &View, seen: &Observation, report: &mut Report) {
+        let State::Primary(primary) = &mut report.state else { return self.followers = Followers::default() };
+        if let (Some((standbys, _)), Some(log)) = (&seen.sessions, view.log()) {
+            self.followers.update(clock::now(), log.end.lsn, standbys);
+        }
+        primary.followers = self.followers.get();
     }
 
     /// Does the work that no decision asks for.
     fn tend(&mut self, remote: &Remote<'_>, view: &View, seen: &Observation, report: &mut Report) {
         if matches!(view.server, Server::Primary(_)) {
-            self.cold_since = None;
             let released = unlogged::release(self.resource).map_err(Error::during("put the init forks back"));
             report.trouble =
                 released.and(self.parts.instance.keep_synchrony()).err().map(|error| error.reason);
@@ -445,15 +456,12 @@ impl<'r> Worker<'r> {
             None => {}
         }
         self.access.poll(remote);
-        if report.state == State::Streaming {
-            self.cold_since = None;
-        }
         if report.has_vote && matches!(report.state, State::Primary(_) | State::Streaming) {
             self.pruning.run(self.resource, remote.orders.options.kept_limit_bytes);
         }
     }
 
-    /// Adds what the core does not decide.
+    /// Adds the observations that the decision does not depend on.
     fn complete(&mut self, remote: &Remote<'_>, view: &View, seen: &Observation, report: &mut Report) {
         let Parts { record, instance, folder, jobs, upkeep, .. } = &self.parts;
         let has_job =
@@ -477,29 +485,33 @@ impl<'r> Worker<'r> {
             self.unread.clone(),
             report.trouble.take(),
             mistake,
+            instance.fallback_warning(),
             upkeep.error(),
             self.pruning.error(),
-            self.access.error(),
+            self.access.contacts().error(),
         ];
         report.trouble = troubles.iter().flatten().next().map(|text| publisher::shortened(text));
         (report.port, report.percent, report.redo) = (seen.port, jobs.percent(), folder.redo());
         if let State::Primary(primary) = &mut report.state {
-            (primary.oldest, primary.followers) = (folder.oldest(), instance.followers());
+            primary.oldest = folder.oldest();
         }
-        (report.unreachable, report.keeps_too_much) =
-            (self.access.unreachable(), self.pruning.is_over_limit());
-        // Once it has replayed its WAL, it may well connect and cure the primary.
-        let is_ready =
-            report.state == State::Streaming || report.state == State::Connecting && !view.is_replaying();
-        report.reaches = self.access.reached().filter(|_| is_ready && record.write_error().is_none());
-        let is_in_time = |since: Instant| report.state != State::Starting || since.elapsed() < UNLOGGED_TIME;
-        report.keeps_unlogged = self.cold_since.is_some_and(is_in_time) && unlogged::are_kept(self.resource);
+        self.access.contacts().complete(clock::now(), view, report);
+        report.keeps_too_much = self.pruning.is_over_limit();
+        let is_in_time = report.state != State::Starting || self.started_at.elapsed() < UNLOGGED_TIME;
+        report.keeps_unlogged = self.member.is_cold() && is_in_time && unlogged::are_kept(self.resource);
         upkeep.complete(report, remote.primary().filter(|_| !view.is_replica));
         // No restart changes those before the primary has its own.
         report.pending_restart.retain(|name| !instance.has_raised(name));
     }
 
-    fn publish(&mut self, orders: &Orders, view: &View, seen: &Observation, report: Report) {
+    fn publish(
+        &mut self,
+        orders: &Orders,
+        view: &View,
+        seen: &Observation,
+        report: Report,
+        accepts_loss: bool,
+    ) {
         if publisher::phase(&report) != publisher::phase(&self.status.report) {
             self.changed_at = Instant::now();
             // Another member has won. The pause would otherwise foil a switchover to this one.
@@ -511,19 +523,21 @@ impl<'r> Worker<'r> {
         self.has_observed |= view.goal != Goal::Primary || view.server != Server::Busy;
         let has_database = view.data.as_ref().is_some_and(|data| data.system != 0);
         let is_settled = !matches!(view.job, Some(Job::Rewinding | Job::Finished));
+        let commits =
+            seen.sessions.as_ref().and_then(|(standbys, activity)| Commits::of(view, standbys, *activity));
         let findings = Findings {
-            report: report.clone(),
-            goal: Some(view.goal),
-            accepts_loss: view.accepts_loss,
-            postmaster: seen.postmaster,
-            replayed: if let Server::Standby(standby) = &view.server { standby.replayed } else { None },
-            stall: self.stall.update(Instant::now(), view, seen),
+            round: Round {
+                is_responsive: self.parts.record.write_error().is_none(),
+                ..Round::of(view, report.clone(), accepts_loss, commits)
+            },
+            postmaster: seen.postmaster.clone(),
+            partner: report.partner(&view.node).map(|partner| orders.host(partner).to_owned()),
             folders: if has_database && is_settled {
                 disks::folders(&self.resource.pgdata)
             } else {
                 Default::default()
             },
-            missing_tablespace: seen.postmaster.and_then(|_| tablespaces::missing(self.resource)),
+            missing_tablespace: seen.postmaster.as_ref().and_then(|_| tablespaces::missing(self.resource)),
             role_checks: orders.options.role_checks,
         };
         let reports = match self.has_observed {
@@ -531,11 +545,6 @@ impl<'r> Worker<'r> {
             false => view.peers.clone(),
         };
         let report = reports.get(&view.node).cloned().unwrap_or(report);
-        // Its report now keeps the others from an election (rule D16).
-        let is_open = matches!(report.state, State::Recovering | State::Blocked(Obstacle::NoBackup));
-        if view.restorer.as_ref() == Some(&view.node) && !is_open {
-            self.attributes.set(Attribute::Restore, None).unwrap_or_else(|error| log(error.reason));
-        }
         let is_replaying = !report.is_closed && self.replay.is_under_way(self.resource, view);
         self.status = status::of(view, &reports, report, seen.is_promoting || is_replaying);
         self.listener.tell(&self.status);

@@ -14,7 +14,7 @@ use super::upkeep::Upkeep;
 use crate::journal::log;
 use crate::resource::Resource;
 use agents::native::{Error, Result};
-use replication::{Need, Position, Report, State, Step, View};
+use replication::{Position, Report, State, Step, View};
 
 /// The parts of the worker that steps change.
 pub struct Parts<'r> {
@@ -47,6 +47,7 @@ impl Parts<'_> {
                 self.upkeep.restart(remote);
                 self.instance.start(settings, remote)?;
             }
+            Step::FallBack => self.instance.fall_back(),
             Step::Stop => self.instance.stop(),
             Step::Configure(settings) => {
                 if settings.source.is_some() {
@@ -61,7 +62,9 @@ impl Parts<'_> {
                 let end = view.log().map(|it| it.end).unwrap_or_default();
                 log(format_args!("Elected for timeline {timeline}, at {end}"));
                 self.folder.skip_to(*timeline, view.log())?;
-                view.log().map_or(Ok(()), |log| self.archive.inherit(remote.account, *timeline, log))?;
+                let archived = view.archive.holdings.as_ref().map_or(0, |it| it.last_timeline);
+                view.log()
+                    .map_or(Ok(()), |log| self.archive.inherit(remote.account, [archived, *timeline], log))?;
                 self.instance.promote()?;
             }
             Step::Checkpoint => self.instance.checkpoint(),
@@ -75,14 +78,15 @@ impl Parts<'_> {
             Step::Rewind(node, from) => {
                 self.forget_data();
                 let to = view.log().map_or(*from, |it| it.end.lsn);
-                self.jobs.rewind(remote, node, [*from, to], commits_safely(report, remote))?;
+                self.jobs.rewind(remote, node, [*from, to], view.commits_safely(report))?;
             }
-            Step::Copy(_, need) if self.fetch.run(remote, view, *need) => {
+            Step::Fetch(history, until) => {
                 // The WAL now grows as if it had a source.
                 unlogged::discard(remote.resource).map_err(Error::during("empty the unlogged tables"))?;
+                self.fetch.run(remote, view, history, *until)?;
             }
             Step::Copy(source, need) => {
-                self.jobs.copy(remote, source, *need, is_dispensable(*need, report, remote))?;
+                self.jobs.copy(remote, source, *need, view.is_dispensable(*need, report))?;
             }
             Step::CancelCopy => self.jobs.forget(),
             Step::Recover => {
@@ -102,18 +106,4 @@ impl Parts<'_> {
         self.target = None;
         self.folder.forget();
     }
-}
-
-/// Whether no member is known to acknowledge commits that have no second copy.
-fn commits_safely(own: &Report, remote: &Remote<'_>) -> bool {
-    remote.peers.values().chain([own]).all(|report| report.unsafe_setting.is_none())
-}
-
-/// Whether the primary has every acknowledged commit of this member's data. Only the election of the same era proves that.
-fn is_dispensable(need: Need, report: &Report, remote: &Remote<'_>) -> bool {
-    let era = |report: &Report| report.members.as_ref().map(|members| members.era);
-    matches!(need, Need::MissingWal | Need::NoRewind | Need::Unconfirmed)
-        && report.has_vote
-        && remote.primary().is_some_and(|primary| era(primary) == era(report))
-        && commits_safely(report, remote)
 }

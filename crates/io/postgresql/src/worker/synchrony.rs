@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Proves that a primary's commits wait for its standby (rule D18).
+//! Proves that a primary's commits wait for its standby (rules D11 and D18).
 //!
 //! A session waits only while a flag in shared memory is set, which the checkpointer does when it reloads its settings
-//! (`SyncRepUpdateSyncStandbysDefined` in `syncrep.c`). That can be long after the other processes, but is before its next checkpoint.
+//! (`SyncRepUpdateSyncStandbysDefined` in `syncrep.c`). That can be long after the other processes. It may begin one more checkpoint
+//! before it takes the signal (`CheckpointerMain` in `checkpointer.c`), but not two.
 
 use crate::resource::Resource;
 use crate::server::Postmaster;
@@ -23,7 +24,7 @@ pub enum Synchrony {
 }
 
 impl Synchrony {
-    /// `postmaster` is `None` unless the server is a primary that has the settings of a pair. Returns whether it was proved
+    /// `postmaster` is `None` unless the server is a primary that has the settings of two members. Returns whether it was proved
     /// before this call, and so before the server's position was read.
     pub fn poll(&mut self, resource: &Resource, postmaster: Option<Postmaster>) -> bool {
         let was_proved = matches!(self, Synchrony::Proved) && postmaster.is_some();
@@ -44,7 +45,9 @@ impl Synchrony {
 fn checkpoint(resource: Resource, postmaster: Postmaster) -> Synchrony {
     let run = move || {
         Session::open(&resource, &postmaster, Instant::now() + PATIENCE)
-            .and_then(|mut session| session.rows_by("CHECKPOINT", Instant::now() + CHECKPOINT_TIME))
+            .and_then(|mut session| {
+                session.rows_by("CHECKPOINT; CHECKPOINT", Instant::now() + CHECKPOINT_TIME)
+            })
             .is_ok()
     };
     std::thread::Builder::new().spawn(run).map_or(Synchrony::Failed(Instant::now()), Synchrony::Checkpointing)

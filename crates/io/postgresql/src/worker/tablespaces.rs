@@ -36,6 +36,27 @@ pub fn missing(resource: &Resource) -> Option<String> {
     Some(format!("the tablespace in {} is missing, or cannot be read", location.display()))
 }
 
+/// Whether a tablespace may have more than temporary objects, whose files begin with a letter ("Database File Layout" in the manual).
+pub fn has_tables(location: &Path) -> bool {
+    // The levels are the version, the database and the relation.
+    fn search(folder: &Path, depth: u32) -> io::Result<bool> {
+        for entry in fs::read_dir(folder)? {
+            let entry = entry?;
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let counts = if depth == 0 {
+                name.starts_with("PG_")
+            } else {
+                name.starts_with(|it: char| it.is_ascii_digit())
+            };
+            if counts && (depth == 2 || search(&entry.path(), depth + 1)?) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+    search(location, 0).unwrap_or(true)
+}
+
 fn beside(location: &Path) -> PathBuf {
     let mut name = location.as_os_str().to_owned();
     name.push(format!(".{SUFFIX}"));

@@ -3,18 +3,21 @@
 
 use super::configuration::{Configuration, undo_trial};
 use super::inspection::{self, Inspection};
-use super::outside_slots::{self, Outside};
 use super::remote::Remote;
-use super::slots;
+use super::{fallback, slots};
 use crate::resource::Resource;
+use crate::server::settings::slot_name;
 use crate::server::sql::Session;
 use crate::server::wal::Wal;
 use agents::native::{Error, Result};
 use postgres_protocol::escape::{escape_identifier, escape_literal};
+use replication::slots::{Change, Outside, ahead_of_subscribers};
 use replication::{Names, Report, Server, Stage, State, Timeline, View, tuning};
 use std::time::{Duration, Instant};
 
 const INTERVAL: Duration = Duration::from_secs(5);
+/// The time for which a slot that was given up is reported.
+const WARNING_TIME: Duration = Duration::from_secs(3600);
 
 /// From pg_rewind's manual.
 const REWIND_FUNCTIONS: &str =
@@ -52,6 +55,10 @@ pub struct Upkeep {
     errors: Vec<String>,
     /// With whether the server was a primary.
     outside: (Outside, bool),
+    /// The last slot that has exceeded its limit, and the time.
+    given_up: Option<(String, Instant)>,
+    ahead_of_subscribers: Names,
+    has_own_standby_slots: bool,
     inspection: Inspection,
 }
 
@@ -94,7 +101,7 @@ impl Upkeep {
     pub fn run_without_session(&mut self, remote: &Remote<'_>) {
         if self.tried_at.is_none_or(|at| at.elapsed() >= INTERVAL) {
             self.tried_at = Some(Instant::now());
-            let written = self.configuration.write_settings(remote, &self.outside.0);
+            let written = self.write_settings(remote);
             self.note(written);
         }
     }
@@ -119,7 +126,7 @@ impl Upkeep {
     pub fn restart(&mut self, remote: &Remote<'_>) {
         (self.done, self.restored, self.obstacle, self.inspection) = Default::default();
         self.note(undo_trial(&remote.resource.state_folder()).map_err(Error::during("put pg_hba.conf back")));
-        let written = self.configuration.write_settings(remote, &self.outside.0);
+        let written = self.write_settings(remote);
         self.note(written);
     }
 
@@ -133,7 +140,10 @@ impl Upkeep {
     }
 
     pub fn error(&self) -> Option<String> {
-        self.errors.first().cloned().or_else(|| self.configuration.warning())
+        let given_up = self.given_up.as_ref().filter(|(_, at)| at.elapsed() < WARNING_TIME).map(|(name, _)| {
+            format!("it has given up the slot {name}, whose WAL would have filled the disk; its client has to begin anew")
+        });
+        self.errors.first().cloned().or(given_up).or_else(|| self.configuration.warning())
     }
 
     /// Adds what the last round has found.
@@ -144,7 +154,8 @@ impl Upkeep {
             outside.physical_slots.clone().filter(|_| *was_primary == report.primary().is_some());
         (report.logical_slots, report.idle_slots) =
             (outside.logical_slots.clone(), outside.idle_slots.clone());
-        report.has_failover_slots = outside.has_failover_slots;
+        (report.has_failover_slots, report.heavy_slots) =
+            (outside.has_failover_slots, outside.heavy_slots.clone());
         let Inspection { unsafe_setting, fingerprints, pending_restart } = &self.inspection;
         (report.unsafe_setting, report.pending_restart) = (unsafe_setting.clone(), pending_restart.clone());
         let theirs = primary.and_then(|it| it.fingerprints.as_ref());
@@ -174,9 +185,11 @@ impl Upkeep {
             undo_trial(&remote.resource.state_folder()).map_err(Error::during("put pg_hba.conf back")),
             self.keep_role(session, remote, now.leads),
             self.keep_slots(session, remote, view, report, &now.others),
-            self.configuration.write_settings(remote, &self.outside.0),
+            inspection::has_own_standby_slots(session).map(|found| self.has_own_standby_slots = found),
+            self.write_settings(remote),
             self.configuration.write_access(session, remote),
             Inspection::read(session, self.configuration.names()).map(|found| self.inspection = found),
+            fallback::remember(session, remote.resource),
             inspection::check_start(session, remote.resource, remote.account),
         ];
         results.into_iter().for_each(|result| self.note(result));
@@ -202,18 +215,32 @@ impl Upkeep {
         report: &Report,
         others: &Names,
     ) -> Result<()> {
-        let (resource, found) = (remote.resource, slots::list(session)?);
-        let own = slots::keep(session, resource, &found, view, others, report.archived.map(|it| it.end.lsn));
-        if matches!(view.server, Server::Primary(_)) {
-            self.outside = (Outside::of_primary(&found), true);
-            return own;
+        let (resource, found) = (remote.resource, slots::list(session, remote.resource, view)?);
+        let mut changes = found.keep_own(view, others, report.archived.map(|it| it.end.lsn), slot_name);
+        changes.extend(found.limit_outside());
+        let mut changed = slots::change(session, &found, &changes);
+        for change in changes {
+            if let Change::GiveUp(name) = change {
+                self.given_up = Some((name, Instant::now()));
+            }
         }
         // A replica never takes over, and with a delay it would keep that much more WAL.
-        let primary = remote.primary().filter(|_| report.state == State::Streaming && !view.is_replica);
-        let followed =
-            primary.map(|it| outside_slots::follow(session, resource, &found, it, slots::end(view)));
-        self.outside = (Outside::of_standby(resource, &slots::list(session)?, remote.primary()), false);
-        own.and(followed.unwrap_or(Ok(())))
+        let is_following = report.state == State::Streaming && !view.is_replica;
+        if let (Some(primary), true) = (remote.primary(), is_following) {
+            changed = changed.and(slots::follow(session, resource, &found, primary));
+        }
+        let found = slots::list(session, resource, view)?;
+        self.outside = match view.server {
+            Server::Primary(_) => (found.outside_of_primary(), true),
+            _ => (found.outside_of_standby(remote.primary(), &slots::copies(resource)), false),
+        };
+        self.ahead_of_subscribers = ahead_of_subscribers(&view.node, report);
+        changed
+    }
+
+    fn write_settings(&mut self, remote: &Remote<'_>) -> Result<()> {
+        let awaited = Some(&self.ahead_of_subscribers).filter(|_| !self.has_own_standby_slots);
+        self.configuration.write_settings(remote, &self.outside.0, awaited)
     }
 }
 

@@ -3,28 +3,24 @@
 //! with what the disks show by now. Nothing here touches the database's disks.
 
 use super::checks::Checks;
+use super::clock;
 use super::disks::{Disks, Folders};
+use super::links::LinkWatch;
 use super::publisher::Publisher;
+use super::trial::Trials;
 use crate::attributes::{Attributes, parsed};
 use crate::channel::{Channel, Note};
 use crate::mandate::MandateFile;
+use crate::parting::summon;
 use crate::resource::Resource;
-use crate::server;
+use crate::server::{self, Postmaster};
 use agents::native::tolerate;
-use model::{NodeName, Score};
-use nix::unistd::Pid;
-use replication::{
-    Ailment, Attribute, Goal, Lsn, Mandate, Position, Report, Reports, Standing, Symptom, diagnose, suspect,
-    waiver,
-};
-use std::collections::BTreeMap;
+use replication::{Assessment, Attribute, Health, Links, Mandate, Report, Reports, Round, Signs};
 use std::net::SocketAddr;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// The time for which a member leaves the promotion to others after its own has failed.
-const FAILURE_PAUSE: Duration = Duration::from_secs(10);
 /// The loop speaks at least once a second unless it is held up.
 const SILENCE_MAX: Duration = Duration::from_millis(1500);
 const GLANCE: Duration = Duration::from_millis(500);
@@ -32,32 +28,33 @@ const GLANCE: Duration = Duration::from_millis(500);
 /// The result of one round of the worker's loop.
 #[derive(Clone, Default)]
 pub struct Findings {
-    pub report: Report,
-    pub goal: Option<Goal>,
-    pub accepts_loss: bool,
-    pub postmaster: Option<Pid>,
-    /// `None` unless the server is a standby that accepts connections.
-    pub replayed: Option<Lsn>,
-    /// The reason why a primary's commits do not complete.
-    pub stall: Option<Symptom>,
+    pub round: Round,
+    pub postmaster: Option<Postmaster>,
+    /// The host of the other member of a pair.
+    pub partner: Option<String>,
     pub folders: Folders,
     /// A clause that names a tablespace which is gone.
     pub missing_tablespace: Option<String>,
     pub role_checks: Option<SocketAddr>,
 }
 
+impl Findings {
+    /// For a worker that has not got as far as a decision.
+    pub fn of(report: Report) -> Findings {
+        Findings { round: Round { report, ..Round::default() }, ..Findings::default() }
+    }
+}
+
 #[derive(Default)]
 struct Speaker {
+    health: Health,
+    trials: Trials,
+    links: LinkWatch,
     publisher: Publisher,
     disks: Disks,
     checks: Checks,
     /// Whether a waiver is due and cannot be stored, as the note says.
     holds_peer_up: Option<bool>,
-    stopped_at: Option<Instant>,
-    /// The time since which a tablespace is gone.
-    missing_at: Option<Instant>,
-    /// The other members' positions, and the time of their last change.
-    held: (BTreeMap<NodeName, Position>, Option<Instant>),
     last: Option<(Findings, Instant)>,
 }
 
@@ -79,6 +76,11 @@ impl<'r> Voice<'r> {
 
     fn mandate_file(&self) -> MutexGuard<'_, MandateFile> {
         self.mandate.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// As in a [`replication::Pair`].
+    pub fn is_stalled(&self) -> bool {
+        self.speaker().health.is_stalled(clock::now())
     }
 
     pub fn mandate(&self) -> Option<Mandate> {
@@ -115,8 +117,7 @@ impl<'r> Voice<'r> {
             let mut speaker = self.speaker();
             let last = speaker.last.as_ref().filter(|(_, at)| at.elapsed() > SILENCE_MAX);
             let Some(mut findings) = last.map(|(findings, _)| findings.clone()) else { continue };
-            // The member could not vote now.
-            findings.report.reaches = None;
+            findings.round = findings.round.outdated();
             let peers = parsed(&attributes.other_reports());
             speaker.publish(self, &mut attributes, &findings, peers);
         }
@@ -132,63 +133,46 @@ impl Speaker {
         mut reports: Reports,
     ) -> Reports {
         let resource = voice.resource;
-        let (node, mut report) = (&resource.node, findings.report.clone());
-        self.disks.watch(&findings.folders);
-        let symptoms = self.symptoms(findings);
-        let suspicion = suspect(&symptoms).map(ToString::to_string);
-        report.ailment = report.ailment.or(diagnose(symptoms, self.standstill(findings, &reports)));
-        report.reaches.take_if(|_| report.ailment.is_some() || !self.disks.are_prompt());
+        let signs = self.observe(voice, attributes, findings);
+        let Assessment { mut report, score, standing, waiver, begins_trial, asks_router, summons } =
+            self.health.assess(clock::now(), &resource.node, &findings.round, &signs, &reports);
+        if let (true, Some(postmaster)) = (begins_trial, &findings.postmaster) {
+            self.trials.begin(resource, postmaster);
+        }
+        self.links.ask_router(asks_router);
         let mut mandate = voice.mandate_file();
-        let is_standby = findings.goal.is_none_or(|goal| goal == Goal::Standby);
-        let due = waiver(node, &report, mandate.get(), &reports, false).filter(|_| is_standby);
-        due.into_iter().for_each(|waiver| mandate.store(waiver));
-        let holds_peer_up = due.is_some() && mandate.error().is_some();
+        waiver.into_iter().for_each(|waiver| mandate.store(waiver));
+        let holds_peer_up = waiver.is_some() && mandate.error().is_some();
         if self.holds_peer_up.replace(holds_peer_up) != Some(holds_peer_up) {
             Channel::of(resource).note(Note::CannotWaive, holds_peer_up);
         }
         let (waiver, error) = (mandate.waiver(), mandate.error());
         drop(mandate);
-        report.trouble = suspicion
-            .filter(|_| report.ailment.is_none())
-            .or(report.trouble)
-            .or(error)
-            .or(self.checks.error());
-        let has_primary = reports.values().any(|it| it.primary().is_some());
-        let is_resting = report.primary().is_none()
-            && !has_primary
-            && findings.goal != Some(Goal::Primary)
-            && Channel::of(resource).age(Note::NotPromoted).is_some_and(|age| age < FAILURE_PAUSE);
-        reports.insert(node.clone(), report.clone());
-        let score = match is_resting {
-            true => Score::MINUS_INFINITY,
-            false => replication::score(node, &reports, findings.accepts_loss),
-        };
-        let standing = Standing::of(node, &reports, findings.replayed);
-        self.checks.tell(findings.role_checks, (standing, findings.postmaster.map(Pid::as_raw)));
+        report.trouble = report.trouble.or(error).or(self.checks.error());
+        reports.insert(resource.node.clone(), report.clone());
+        self.checks
+            .tell(findings.role_checks, (standing, findings.postmaster.as_ref().map(|it| it.pid.as_raw())));
         // The scheduler needs the scores at once only while it has a primary to choose.
-        self.publisher.publish(attributes, &report, (score, !has_primary), standing, waiver);
+        let is_urgent = reports.values().all(|it| it.primary().is_none());
+        self.publisher.publish(attributes, &report, (score, is_urgent), standing, waiver);
+        if let Some(partner) = summons {
+            summon(resource, &partner);
+        }
         reports
     }
 
-    fn symptoms(&mut self, findings: &Findings) -> Vec<Symptom> {
-        let is_stopped = findings.postmaster.is_some_and(server::is_stopped);
-        self.stopped_at = is_stopped.then(|| self.stopped_at.unwrap_or_else(Instant::now));
-        let of_server = self.stopped_at.map(|at| (Ailment::Stopped, at.elapsed()));
-        let missing = findings.missing_tablespace.clone().map(Ailment::DiskFails);
-        self.missing_at = missing.is_some().then(|| self.missing_at.unwrap_or_else(Instant::now));
-        let of_tablespace = missing.zip(self.missing_at.map(|at| at.elapsed()));
-        let others = [of_tablespace, of_server, findings.stall.clone()];
-        self.disks.symptoms().into_iter().chain(others.into_iter().flatten()).collect()
-    }
-
-    /// Returns the time since a primary's standby has last got WAL.
-    fn standstill(&mut self, findings: &Findings, peers: &Reports) -> Option<Duration> {
-        let (held, moved_at) = &mut self.held;
-        for (node, report) in peers {
-            if held.insert(node.clone(), report.held) != Some(report.held) {
-                *moved_at = Some(Instant::now());
-            }
+    fn observe(&mut self, voice: &Voice<'_>, attributes: &mut Attributes<'_>, findings: &Findings) -> Signs {
+        self.disks.watch(&findings.folders);
+        let (postmaster, partner) = (findings.postmaster.as_ref(), findings.partner.as_deref());
+        let lacks_witness = partner.is_some() && attributes.lacks_witness();
+        Signs {
+            disks: self.disks.tests(),
+            missing_tablespace: findings.missing_tablespace.clone(),
+            is_postmaster_stopped: postmaster.is_some_and(|it| server::is_stopped(it.pid)),
+            trial: self.trials.last(postmaster),
+            links: Links { lacks_witness, ..self.links.look(partner) },
+            mandate: voice.mandate(),
+            not_promoted_for: Channel::of(voice.resource).age(Note::NotPromoted),
         }
-        findings.report.primary().map(|_| moved_at.map_or(Duration::MAX, |at| at.elapsed()))
     }
 }

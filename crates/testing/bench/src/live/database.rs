@@ -23,10 +23,11 @@ const ROWS: [(Event, Cause, &str); 3] = [
     (Event::PowerCut, Cause::Node, "the primary loses power"),
 ];
 
-const AILMENTS: [(Ailment, &str, &str); 3] = [
+const AILMENTS: [(Ailment, &str, &str); 4] = [
     (Ailment::DiskHangs, "hung-disk", "the primary's disk hangs"),
     (Ailment::DiskFull, "full-disk", "the primary's disk is full"),
     (Ailment::ReplicationCut, "cut-replication", "the primary's replication network is cut"),
+    (Ailment::CardFails, "failed-card", "the primary's network card fails"),
 ];
 
 /// The rounds that a stack runs in a row, on one cluster if its lost node returns.

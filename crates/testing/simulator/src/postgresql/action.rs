@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Everything that can happen. An action that is not enabled has no effect, so any part of a plan is a plan.
 
+use super::Sickness;
+
 /// The index of a node.
 pub type Id = usize;
 
@@ -26,6 +28,10 @@ pub enum Action {
     Deliver(Id, Id),
     /// A member of a pair waives its mandate, if it should.
     Waive(Id),
+    /// The worker reads the archive, if it should.
+    Survey(Id),
+    /// A second passes, in a world with a clock.
+    Tick,
 
     /// The two nodes of a cluster lose each other.
     Split,
@@ -51,6 +57,10 @@ pub enum Action {
     Notice(Id),
     /// A primary becomes overdue.
     Expire(Id),
+    /// A primary's checkpointer reads the settings. Only then do its commits begin to wait for standbys.
+    Reload(Id),
+    /// A primary archives all that it has.
+    Archive(Id),
 
     /// The cluster manager promotes a member with a positive score.
     Promote(Id),
@@ -64,6 +74,21 @@ pub enum Action {
     Restart(Id),
     /// The resource is stopped with a waiver, if one is due, and started.
     Leave(Id),
+    /// The same, but it stays stopped, as on a drained node.
+    Stop(Id),
+    /// The resource is stopped on all nodes at once, so that none waives.
+    StopAll,
+    /// A stopped resource is probed at the other member's request.
+    Probe(Id),
+    /// A primary that cannot commit is demoted, once it has withdrawn its score.
+    GiveWay(Id),
+    /// A promotion fails, and the resource is stopped and started.
+    GiveUp(Id),
+    /// The administrator restores a backup on this node, and makes it the database.
+    RestoreDatabase(Id),
+    /// The administrator configures a setting with which no server starts, or (below) corrects that.
+    SpoilSettings,
+    MendSettings,
     /// The wanted members become those whose bits are set.
     Want(u8),
     /// The administrator accepts the loss of what this member lacks now.
@@ -95,7 +120,13 @@ pub enum Action {
     /// The data folder and the record are both replaced by their backup, if the node's stamp is later than that record.
     RollBack(Id),
     PromoteByHand(Id),
+    Sicken(Id, Sickness),
+    /// A primary no longer answers its worker.
+    Mute(Id),
+    Heal(Id),
 
+    /// A whole cluster gets faults that spare enough members, and has to commit while they last. The seed draws them.
+    Ordeal(u64),
     /// All faults end, and the cluster has to become whole. The seed orders the steps.
     Recover(u64),
 }

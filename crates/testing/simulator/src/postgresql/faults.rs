@@ -36,7 +36,7 @@ impl World {
             self.wanted.iter().map(id_of).any(|it| it != id && self.node(it).disk.record.is_some());
         // Only the record knows that a rewind was interrupted.
         require(has_other && (loss != Loss::Record || self.node(id).wal().is_some()))?;
-        self.damage(id);
+        self.damage(id, Presence::Off);
         let disk = &mut self.node_mut(id).disk;
         match loss {
             Loss::Data => disk.folder = None,
@@ -56,7 +56,7 @@ impl World {
     pub(super) fn restore(&mut self, id: Id) -> Applied {
         let node = self.node(id);
         require(node.backup.as_ref()?.wal.end() < node.disk.record.as_ref()?.held)?;
-        self.damage(id);
+        self.damage(id, Presence::Off);
         let node = self.node_mut(id);
         node.disk.folder = node.backup.clone();
         Some(())
@@ -65,7 +65,7 @@ impl World {
     pub(super) fn roll_back(&mut self, id: Id) -> Applied {
         let node = self.node(id);
         require(node.stamp?.supersedes(node.backup_record.as_ref()?))?;
-        self.damage(id);
+        self.damage(id, Presence::Off);
         let node = self.node_mut(id);
         (node.disk.folder, node.disk.record) = (node.backup.clone(), node.backup_record.clone());
         Some(())
@@ -83,9 +83,9 @@ impl World {
         self.leave_recovery(id, None, timeline)
     }
 
-    /// The node is off meanwhile, for longer than a primary counts its confirmations.
-    fn damage(&mut self, id: Id) {
-        self.reset(id, Presence::Off);
+    /// The server is down meanwhile, for longer than a primary counts its confirmations.
+    pub(super) fn damage(&mut self, id: Id, presence: Presence) {
+        self.reset(id, presence);
         self.ledger.note_damage(id);
         for primary in self.ids() {
             self.notice(primary);

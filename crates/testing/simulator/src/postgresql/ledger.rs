@@ -18,6 +18,11 @@ pub(super) enum Check {
     ValidSteps,
     BecomesWhole,
     NoNeedlessCopy,
+    ArchiveCounts,
+    ReplacedStaysAway,
+    SecondCopy,
+    CommitsGoOn,
+    NoNeedlessFailover,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -54,6 +59,11 @@ impl Ledger {
             Check::ValidSteps => (Kind::Safety, "valid steps"),
             Check::BecomesWhole => (Kind::Liveness, "becomes whole"),
             Check::NoNeedlessCopy => (Kind::Liveness, "no needless copy"),
+            Check::ArchiveCounts => (Kind::Safety, "the archive counts"),
+            Check::ReplacedStaysAway => (Kind::Safety, "no replaced history"),
+            Check::SecondCopy => (Kind::Safety, "a second copy"),
+            Check::CommitsGoOn => (Kind::Liveness, "commits go on"),
+            Check::NoNeedlessFailover => (Kind::Liveness, "no needless failover"),
         };
         Some(Violation { kind, check, text })
     }

@@ -37,6 +37,11 @@ impl Link {
         !self.has_witness || matches!(self.sides[id].verdict, Some(Verdict::Won | Verdict::Contested))
     }
 
+    /// Whether a witness decides a split.
+    pub(super) const fn has_verdicts(&self) -> bool {
+        self.has_witness && !self.is_contest
+    }
+
     pub(super) fn allows_promotion(&self, id: Id) -> bool {
         !self.is_apart || self.has_quorum(id) && self.sides[id].has_fenced
     }
@@ -65,6 +70,7 @@ impl World {
         (link.is_apart, link.holder) = (false, None);
         let step = u64::from(link.has_witness);
         link.sides = link.sides.map(|side| Side { meeting: side.meeting + step, ..Side::default() });
+        self.share_cib();
         Some(())
     }
 
@@ -133,8 +139,10 @@ impl World {
                 Some(link) => link.sides[id].has_fenced,
                 None => self.node(partner).presence == Presence::Off,
             },
-            is_stalled: node.writer().is_some_and(|it| it.is_overdue) && is_behind(node.end().lsn),
-            is_synchronous: true,
+            is_stalled: match self.clock {
+                Some(now) => node.worker.health.is_stalled(now),
+                None => node.writer().is_some_and(|it| it.is_overdue) && is_behind(node.end().lsn),
+            },
         }
     }
 
@@ -148,14 +156,14 @@ impl World {
 
     /// The action `stop`, after which the resource starts again.
     pub(super) fn leave(&mut self, id: Id) -> Applied {
-        require(self.node(id).presence == Presence::Managed)?;
+        require(self.node(id).presence == Presence::Managed && !self.node(id).is_stopped)?;
         let own = self.node(id).report.clone().unwrap_or_default();
         self.reset(id, Presence::Managed)?;
         self.store_waiver(id, &own, true);
         Some(())
     }
 
-    fn store_waiver(&mut self, id: Id, own: &Report, is_leaving: bool) -> Applied {
+    pub(super) fn store_waiver(&mut self, id: Id, own: &Report, is_leaving: bool) -> Applied {
         let node = self.node(id);
         let waiver = waiver(name(id), own, node.mandate.as_ref(), &node.reports(), is_leaving)?;
         self.node_mut(id).mandate = Some(waiver);

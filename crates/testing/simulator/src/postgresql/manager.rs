@@ -4,7 +4,7 @@
 use super::node::{Presence, Process, Word, Worker, name};
 use super::world::{Applied, require};
 use super::{Id, World};
-use replication::Goal;
+use replication::{Consent, Goal, Prospect, State};
 
 impl World {
     /// Returns the node that the cluster manager takes for promoted, or is promoting or demoting.
@@ -14,8 +14,11 @@ impl World {
 
     pub(super) fn promote(&mut self, id: Id) -> Applied {
         require(self.node(id).presence == Presence::Managed && self.promoted().is_none())?;
-        require(self.link.as_ref().is_none_or(|link| link.allows_promotion(id)))?;
-        self.node_mut(id).goal = Goal::Primary;
+        require(
+            self.node(id).is_active() && self.link.as_ref().is_none_or(|link| link.allows_promotion(id)),
+        )?;
+        let node = self.node_mut(id);
+        (node.goal, node.announced_at_promotion) = (Goal::Primary, node.announced);
         Some(())
     }
 
@@ -50,8 +53,46 @@ impl World {
             node.waivers.clear();
         }
         (node.presence, node.goal, node.worker) = (presence, Goal::Standby, Worker::default());
-        (node.report, node.score) = (None, 0);
+        (node.report, node.score, node.is_stopped) = (None, 0, false);
+        self.restorer.take_if(|restorer| *restorer == id);
+        self.share_cib();
         Some(())
+    }
+
+    /// The nodes of a partition have the same CIB.
+    pub(super) fn share_cib(&mut self) {
+        let joined = Vec::from_iter(
+            self.ids().filter(|&id| self.node(id).presence == Presence::Managed && !self.is_apart()),
+        );
+        let newest = joined.iter().map(|&id| self.node(id).announced).max().unwrap_or_default();
+        for id in joined {
+            if self.node(id).announced != newest {
+                self.node_mut(id).announced = newest;
+            }
+        }
+    }
+
+    pub(super) fn stop(&mut self, id: Id) -> Applied {
+        self.leave(id)?;
+        self.node_mut(id).is_stopped = true;
+        Some(())
+    }
+
+    pub(super) fn stop_all(&mut self) -> Applied {
+        require(self.nodes().any(|node| node.is_active()) && self.ids().all(|id| !self.is_abandoned(id)))?;
+        for id in self.ids() {
+            if self.node(id).is_active() {
+                self.reset(id, Presence::Managed);
+                self.node_mut(id).is_stopped = true;
+            }
+        }
+        Some(())
+    }
+
+    pub(super) fn give_up(&mut self, id: Id) -> Applied {
+        require(self.promoted() == Some(id))?;
+        self.node_mut(id).not_promoted_at = self.clock;
+        self.reset(id, Presence::Managed)
     }
 
     pub(super) fn abandon(&mut self, id: Id) -> Applied {
@@ -98,8 +139,17 @@ impl World {
     pub(super) fn accept_loss(&mut self, id: Id) -> Applied {
         let node = self.node(id);
         require(node.presence == Presence::Managed && self.promoted().is_none())?;
-        let end = node.wal()?.end();
-        self.node_mut(id).consent = Some(end);
+        let position = node.wal()?.end();
+        // The command waits until it can say what the archive has.
+        if self.archive.is_some() {
+            let report = node.report.as_ref().filter(|it| it.state == State::Waiting)?;
+            let is_read = node.worker.archive.holdings.as_ref().is_some_and(|it| it.of == position);
+            require(is_read && report.prospect.is_some_and(|it| it != Prospect::Pending))?;
+            self.node_mut(id).owed = self.owed(id)?;
+            // The member gives up its vote, and may set its data aside.
+            self.ledger.note_damage(id);
+        }
+        self.node_mut(id).consent = Some(Consent { position, uses_archive: true });
         Some(())
     }
 }

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! One node: its disk, its server and its worker, and what the worker observes of them.
 
-use super::Id;
+use super::archive::Owed;
 use super::wal::{ReignId, Wal};
-use model::NodeName;
+use super::{Id, Sickness};
+use model::{Instant, NodeName};
 use replication::{
-    Data, Era, Goal, Job, Lsn, Mandate, Member, Obstacle, Position, Record, Report, Reports, Server,
-    Settings, Stamp, Standby, State, Step, Timeline,
+    Consent, Contacts, Data, Era, Followers, Goal, Health, Job, Lsn, Mandate, Member, Obstacle, Position,
+    Record, Report, Reports, Round, Server, Settings, Stamp, Standby, State, Step, Timeline,
 };
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -34,6 +35,8 @@ pub(super) struct Folder {
     pub checkpointed: Timeline,
     /// A rewind has begun to overwrite it, which the agent cannot see.
     pub is_damaged: bool,
+    /// It is a restored backup that has yet to reach its target.
+    pub is_in_recovery: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -68,6 +71,8 @@ pub(super) struct Writer {
     /// The timeline in each standby's `application_name`, and the position that it has confirmed.
     pub senders: BTreeMap<Id, (Option<Timeline>, Lsn)>,
     pub is_overdue: bool,
+    /// Whether its commits wait for the standbys that its settings name.
+    pub waits: bool,
 }
 
 impl Writer {
@@ -93,6 +98,11 @@ pub(super) struct Postgres {
     /// Whether the present worker has not written the settings.
     pub is_foreign: bool,
     pub is_stopping: bool,
+    pub is_mute: bool,
+    /// It has exited because of its configured settings.
+    pub has_refused_settings: bool,
+    /// The start of a trial commit, or its end if it has committed.
+    pub trial: Option<(Instant, bool)>,
 }
 
 impl Postgres {
@@ -112,6 +122,16 @@ pub(super) struct Worker {
     /// The result of [`Job::Copied`].
     pub copy: Option<Folder>,
     pub target: Option<Position>,
+    /// The CIB's era, as it was last read.
+    pub announced: Option<Era>,
+    pub archive: replication::Archive,
+    /// Whether the next start uses the settings of the last.
+    pub falls_back: bool,
+    /// These four are used only in a world with a clock.
+    pub round: Option<Arc<Round>>,
+    pub health: Health,
+    pub contacts: Contacts,
+    pub followers: Followers,
 }
 
 impl Worker {
@@ -153,8 +173,18 @@ pub(super) struct Node {
     /// The reports of the others, as this node has them.
     pub peers: BTreeMap<Id, Arc<Report>>,
     pub waivers: BTreeMap<Id, Mandate>,
-    /// The position at which the administrator has accepted a loss.
-    pub consent: Option<Position>,
+    pub consent: Option<Consent>,
+    /// By the archive at the time of that consent.
+    pub owed: Owed,
+    /// The era in this node's CIB, and (below) that at the time when the cluster manager has asked for its promotion.
+    pub announced: Era,
+    pub announced_at_promotion: Era,
+    /// Whether the cluster manager keeps the resource stopped here.
+    pub is_stopped: bool,
+    pub is_probe_due: bool,
+    pub not_promoted_at: Option<Instant>,
+    /// With its start.
+    pub sickness: Option<(Sickness, Instant)>,
     pub delayed: Word,
     pub backup: Option<Folder>,
     /// The record at the time of `backup`.
@@ -173,6 +203,13 @@ impl Node {
             score: 0,
             peers: BTreeMap::new(),
             consent: None,
+            owed: Owed::default(),
+            announced: Era::default(),
+            announced_at_promotion: Era::default(),
+            is_stopped: false,
+            is_probe_due: false,
+            not_promoted_at: None,
+            sickness: None,
             delayed: Word::default(),
             waivers: BTreeMap::new(),
             mandate: None,
@@ -181,6 +218,15 @@ impl Node {
             backup_record: None,
             stamp: None,
         }
+    }
+
+    /// Whether it runs a worker.
+    pub(super) fn is_active(&self) -> bool {
+        self.presence != Presence::Off && !self.is_stopped
+    }
+
+    pub(super) fn has(&self, sickness: Sickness) -> bool {
+        self.sickness.is_some_and(|(own, _)| own == sickness)
     }
 
     pub(super) fn store(&mut self, record: Record) {
@@ -230,7 +276,7 @@ impl Node {
     }
 
     pub(super) fn observe_data(&self, can_rewind: bool) -> Option<Data> {
-        let Folder { wal, is_standby, checkpointed, .. } = self.disk.folder.as_ref()?;
+        let Folder { wal, is_standby, checkpointed, is_in_recovery, .. } = self.disk.folder.as_ref()?;
         let (is_standby, checkpointed) = (*is_standby, *checkpointed);
         Some(Data {
             system: SYSTEM,
@@ -238,7 +284,8 @@ impl Node {
             is_standby,
             checkpointed,
             can_rewind,
-            recovery: None,
+            recovery: is_in_recovery.then_some(replication::Recovery::Targeted),
+            is_backup: false,
         })
     }
 

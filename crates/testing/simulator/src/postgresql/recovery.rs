@@ -11,13 +11,15 @@ use std::collections::BTreeSet;
 /// In a round, each node takes one turn.
 const ROUNDS_MAX: u32 = 400;
 /// The rounds after which a promotion is given up, or a primary is overdue.
-const PATIENCE: u32 = 30;
+pub(super) const PATIENCE: u32 = 30;
 
 impl Run {
     pub(super) fn recover(&mut self, seed: u64) {
         let mut rng = Rng::new(seed);
+        self.apply(Action::MendSettings);
         for id in self.world.ids() {
-            if self.world.node(id).presence != Presence::Managed {
+            self.apply(Action::Heal(id));
+            if self.world.node(id).presence != Presence::Managed || self.world.node(id).is_stopped {
                 self.apply(Action::Restart(id));
             }
         }
@@ -34,6 +36,16 @@ impl Run {
 
     /// Applies the remedy for what damaged disks can cause. Returns whether that has helped, or no usable data is left.
     fn call_administrator(&mut self, rng: &mut Rng) -> bool {
+        // A restore that was interrupted is given up, as the manual says.
+        let is_unfinished = |id: &Id| self.world.node(*id).obstacle() == Some(&Obstacle::UnfinishedRecovery);
+        let unfinished = Vec::from_iter(self.world.ids().filter(is_unfinished));
+        for &id in &unfinished {
+            self.world.node_mut(id).disk.folder = None;
+            self.apply(Action::Restart(id));
+        }
+        if !unfinished.is_empty() && self.settle(rng) {
+            return true;
+        }
         let lacks_votes = self.world.lacks_votes();
         // A candidate that has lost its record cannot release its voters, but the next election does.
         let is_pledged = self.world.nodes().any(|node| matches!(node.obstacle(), Some(Obstacle::Pledged(_))));
@@ -52,23 +64,21 @@ impl Run {
 
     /// Returns whether the cluster has become whole, and all workers rest.
     fn settle(&mut self, rng: &mut Rng) -> bool {
-        let mut order: Vec<Id> = self.world.ids().collect();
         let is_healthy = |id: &Id| self.world.has_vote(*id) && !self.world.node(*id).is_being_repaired();
         let mut healthy: BTreeSet<Id> = self.world.ids().filter(is_healthy).collect();
         let (mut reign, mut age, mut idle) = (None, 0, 0);
         for _ in 0..ROUNDS_MAX {
             let now = self.world.promoted().map(|id| (id, self.world.node(id).writer().is_some()));
             (reign, age) = (now, if now == reign { age + 1 } else { 0 });
-            (1..order.len()).for_each(|last| order.swap(last, rng.below(last + 1)));
-            let mut is_active = false;
-            for &id in &order {
-                healthy.retain(|&id| !self.world.has_reason_to_copy(id));
-                if self.world.node(id).worker.step == Some(Step::Replace) && healthy.contains(&id) {
-                    self.world.ledger.fail(Check::NoNeedlessCopy, self.world.describe(id));
-                }
-                is_active |= self.turn(id);
+            healthy.retain(|&id| !self.world.has_reason_to_copy(id));
+            for &id in healthy
+                .iter()
+                .filter(|&&id| self.world.node(id).worker.step == Some(Step::Replace))
+                .collect::<Vec<_>>()
+            {
+                self.world.ledger.fail(Check::NoNeedlessCopy, self.world.describe(id));
             }
-            is_active |= self.manage(age > PATIENCE, rng);
+            let is_active = self.round(age > PATIENCE, rng);
             idle = if is_active { 0 } else { idle + 1 };
             if !is_active && self.world.is_whole() {
                 return true;
@@ -80,13 +90,22 @@ impl Run {
         false
     }
 
+    /// Gives each node and the cluster manager a turn. Returns whether anything has happened. `is_late` ends the patience with a promotion.
+    pub(super) fn round(&mut self, is_late: bool, rng: &mut Rng) -> bool {
+        let mut order: Vec<Id> = self.world.ids().collect();
+        (1..order.len()).for_each(|last| order.swap(last, rng.below(last + 1)));
+        self.apply(Action::Tick);
+        order.into_iter().fold(false, |is_active, id| is_active | self.turn(id)) | self.manage(is_late, rng)
+    }
+
     fn turn(&mut self, id: Id) -> bool {
         let mut is_active = false;
         for from in self.world.ids() {
             is_active |= self.apply(Action::Deliver(from, id));
         }
+        let of_server = [Action::Advance, Action::Reload, Action::EndJob, Action::Perform, Action::Notice];
         for action in
-            [Action::Advance, Action::EndJob, Action::Perform, Action::Notice, Action::Demoted, Action::Waive]
+            of_server.into_iter().chain([Action::Demoted, Action::Waive, Action::Probe, Action::Survey])
         {
             is_active |= self.apply(action(id));
         }
@@ -102,20 +121,26 @@ impl Run {
         let repair = world.ids().find_map(|id| {
             let node = world.node(id);
             let is_unelected = node.obstacle() == Some(&Obstacle::Unelected);
+            let is_reported_crashed = node.report.as_ref().is_some_and(|it| it.state == State::Crashed);
+            let is_ailing = node.report.as_ref().is_some_and(|it| it.is_ailing_primary());
             match (&node.server.process, node.goal) {
+                // The monitor asks the worker.
+                (Process::Crashed, _) if node.server.has_refused_settings && !is_reported_crashed => None,
                 (Process::Crashed, _) => Some(Action::Restart(id)),
+                (_, Goal::Primary) if is_ailing && node.score < 0 => Some(Action::GiveWay(id)),
                 (Process::Primary(_), Goal::Standby) => Some(Action::Demote(id)),
                 (Process::Primary(_), Goal::Primary) if is_unelected => Some(Action::Demote(id)),
                 (Process::Primary(writer), Goal::Primary) => {
                     (is_late && !writer.is_overdue).then_some(Action::Expire(id))
                 }
-                (_, Goal::Primary) => is_late.then_some(Action::Restart(id)),
+                (_, Goal::Primary) => is_late.then_some(Action::GiveUp(id)),
                 _ => None,
             }
         });
         let best = world.nodes().map(|node| node.score).max();
         let favourites: Vec<Id> = world.ids().filter(|&id| Some(world.node(id).score) == best).collect();
-        self.apply(repair.unwrap_or(Action::Promote(*rng.one_of(&favourites))))
+        let promotion = Action::Promote(*rng.one_of(&favourites));
+        repair.is_some_and(|repair| self.apply(repair)) | self.apply(promotion)
     }
 }
 

@@ -26,6 +26,10 @@ impl Run {
             self.recover(seed);
             return true;
         }
+        if let Action::Ordeal(seed) = action {
+            self.tell(|_| "Faults begin that spare enough members.".to_owned());
+            return self.ordeal(seed);
+        }
         let is_applied = self.world.apply(action);
         if is_applied {
             self.tell(|world| match action {
@@ -51,6 +55,7 @@ impl World {
         let node = self.node(id);
         let state = node.report.as_ref().map_or("no report".to_owned(), |report| {
             let vote = if report.has_vote { "" } else { " without a vote" };
+            let vote = report.ailment.as_ref().map_or(vote.to_owned(), |it| format!("{vote} with {it:?}"));
             match &report.state {
                 State::Primary(primary) => format!("Primary({:?}){vote}", primary.stage),
                 state => format!("{state:?}{vote}"),

@@ -2,7 +2,7 @@
 //! Draws a plan from a seed. Faults mask each other, so each seed has only some kinds, at a rate of its own.
 
 use super::node::{Presence, Process};
-use super::{Action, Id, Loss, Opening, Plan, Run, Setup, World};
+use super::{Action, Id, Loss, Opening, Plan, Run, Setup, Sickness, World};
 use crate::checks::Violation;
 use replication::Step;
 use rng::Rng;
@@ -31,6 +31,12 @@ enum Trouble {
     Restore,
     ByHand,
     AcceptLoss,
+    Drain,
+    StopAll,
+    Settings,
+    /// This needs a clock, and (below) this an archive.
+    Sickness,
+    RestoreDatabase,
     /// Only a seed with a pair has these.
     Leave,
     Split,
@@ -38,7 +44,7 @@ enum Trouble {
 }
 
 /// Each kind, and one in how many seeds has it.
-const TROUBLES: [(Trouble, u64); 16] = [
+const TROUBLES: [(Trouble, u64); 21] = [
     (Trouble::Crash, 2),
     (Trouble::PowerOff, 2),
     (Trouble::KillWorker, 2),
@@ -54,7 +60,12 @@ const TROUBLES: [(Trouble, u64); 16] = [
     (Trouble::LoseRecord, 6),
     (Trouble::Restore, 6),
     (Trouble::ByHand, 8),
-    (Trouble::AcceptLoss, 8),
+    (Trouble::AcceptLoss, 5),
+    (Trouble::Drain, 4),
+    (Trouble::StopAll, 6),
+    (Trouble::Settings, 8),
+    (Trouble::Sickness, 3),
+    (Trouble::RestoreDatabase, 6),
 ];
 
 /// One in this many seeds begins with two members.
@@ -98,7 +109,16 @@ impl Plan {
         let opening =
             *rng.one_of(&[Opening::Founding, Opening::Founding, Opening::Adoption, Opening::Standbys]);
         let can_rewind = !rng.one_in(6);
-        let setup = Setup { nodes, members, opening, can_rewind, has_witness: is_pair && !rng.one_in(4) };
+        let setup = Setup {
+            nodes,
+            members,
+            opening,
+            can_rewind,
+            has_witness: is_pair && !rng.one_in(4),
+            has_clock: troubles.contains(&Trouble::Sickness) || rng.one_in(4),
+            has_archive: troubles.contains(&Trouble::RestoreDatabase) || rng.one_in(2),
+            needs_second_copy: rng.one_in(8),
+        };
         let run = Run::new(World::new(setup));
         let mut generator = Generator {
             members_min: members.min(3),
@@ -115,6 +135,11 @@ impl Plan {
             }
             let order = generator.rng.roll(1_000);
             generator.apply(Action::Recover(order));
+            if setup.has_clock {
+                let faults = generator.rng.roll(1_000_000);
+                generator.apply(Action::Ordeal(faults));
+                generator.apply(Action::Recover(order));
+            }
         }
         (Plan { setup, actions: generator.actions }, generator.run.world.violation())
     }
@@ -160,7 +185,7 @@ impl Generator {
     fn is_critical(&self, id: Id) -> bool {
         matches!(
             self.run.world.node(id).worker.step,
-            Some(Step::Store(_) | Step::Promote(_) | Step::Rewind(..) | Step::Replace)
+            Some(Step::Store(_) | Step::Promote(_) | Step::Rewind(..) | Step::Replace | Step::Announce(_))
         )
     }
 
@@ -169,7 +194,14 @@ impl Generator {
         self.leaks.clear();
         let (ids, rarity) = (self.run.world.ids(), *self.rng.one_of(&[3, 6, 20]));
         for id in ids.clone() {
-            let own = [Action::Receive, Action::Receive, Action::Restart, Action::EndJob, Action::Notice];
+            let own = [
+                Action::Receive,
+                Action::Receive,
+                Action::Restart,
+                Action::EndJob,
+                Action::Notice,
+                Action::Reload,
+            ];
             self.stalled.extend(own.into_iter().filter(|_| self.rng.one_in(rarity)).map(|action| action(id)));
             self.leaks.extend(ids.clone().filter(|_| self.rng.one_in(rarity)).map(|to| (id, to)));
             if self.members_min == 2 {
@@ -187,6 +219,7 @@ impl Generator {
     fn ordinary(&mut self, id: Id, other: Id) -> Action {
         let node = self.run.world.node(id);
         let is_due = match node.presence {
+            Presence::Managed if node.is_stopped => self.rng.one_in(6),
             Presence::Managed => node.server.process == Process::Crashed,
             Presence::Off => self.rng.one_in(8),
             Presence::Abandoned => self.rng.one_in(30),
@@ -199,7 +232,11 @@ impl Generator {
                 _ => Action::Waive(id),
             };
         }
-        match self.rng.below(32) {
+        match self.rng.below(36) {
+            32 => *self.rng.one_of(&[Action::Tick, Action::Tick, Action::GiveWay(id), Action::Probe(id)]),
+            33 if self.rng.one_in(4) => *self.rng.one_of(&[Action::Archive(id), Action::Reload(id)]),
+            34 if self.rng.one_in(4) => Action::Survey(id),
+            35 if self.troubles.contains(&Trouble::RestoreDatabase) => Action::RestoreDatabase(id),
             0..5 => Action::Decide(id),
             5..10 => Action::Perform(id),
             10..13 => Action::Advance(id),
@@ -254,6 +291,21 @@ impl Generator {
             }
             Trouble::ByHand => Action::PromoteByHand(id),
             Trouble::AcceptLoss => Action::AcceptLoss(id),
+            Trouble::Drain => Action::Stop(id),
+            Trouble::StopAll | Trouble::RestoreDatabase => Action::StopAll,
+            Trouble::Settings => *self.rng.one_of(&[Action::SpoilSettings, Action::MendSettings]),
+            Trouble::Sickness => {
+                let all =
+                    [Sickness::DiskHangs, Sickness::TablesFail, Sickness::CommitsHang, Sickness::CardFails];
+                let sicken = Action::Sicken(victim, *self.rng.one_of(&all));
+                *self.rng.one_of(&[
+                    sicken,
+                    sicken,
+                    Action::Mute(promoted),
+                    Action::Heal(id),
+                    Action::Heal(other),
+                ])
+            }
             Trouble::Leave => Action::Leave(id),
             Trouble::Split => Action::Split,
             Trouble::Witness => *self.rng.one_of(&[Action::CountMeeting(id), Action::ToggleContest]),

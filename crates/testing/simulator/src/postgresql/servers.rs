@@ -1,19 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! PostgreSQL's behaviour: starts, promotions, streaming, and the acknowledgement of commits.
 
+use super::ledger::Check;
 use super::node::{Link, Postgres, Process, Recovery, Writer, id as id_of, name};
 use super::wal::ReignId;
 use super::world::{Applied, require};
-use super::{Id, World};
+use super::{Id, Sickness, World};
 use replication::{Era, Goal, Lsn, Settings, Timeline};
 
 impl World {
     /// A start removes the history files of timelines that the log has not reached.
     pub(super) fn start(&mut self, id: Id, settings: Settings) -> Applied {
         require(self.node(id).server.process == Process::Stopped)?;
+        let has_bad_settings = self.has_bad_settings;
         let node = self.node_mut(id);
         let folder = node.disk.folder.as_mut()?;
         folder.is_standby = true;
+        if has_bad_settings && !std::mem::take(&mut node.worker.falls_back) {
+            node.server =
+                Postgres { process: Process::Crashed, has_refused_settings: true, ..Postgres::default() };
+            return Some(());
+        }
         let recovery =
             Recovery { replayed: None, aim: folder.wal.end().timeline, link: Link::Down, promotion: None };
         node.server = Postgres { process: Process::Standby(recovery), settings, ..Postgres::default() };
@@ -27,12 +34,28 @@ impl World {
         }
         let server = &mut self.node_mut(id).server;
         (server.settings, server.is_foreign) = (settings, false);
+        if !self.names_standbys(id) {
+            self.reload(id);
+        }
         self.acknowledge(id);
         Some(())
     }
 
+    fn names_standbys(&self, id: Id) -> bool {
+        self.node(id).server.settings.quorum.as_ref().is_some_and(|quorum| quorum.needed > 0)
+    }
+
+    pub(super) fn reload(&mut self, id: Id) -> Applied {
+        let waits = self.names_standbys(id);
+        require(self.node(id).writer()?.waits != waits)?;
+        self.writer_mut(id)?.waits = waits;
+        Some(())
+    }
+
     pub(super) fn end_process(&mut self, id: Id, process: Process) {
-        self.node_mut(id).server = Postgres { process, ..Postgres::default() };
+        let node = self.node_mut(id);
+        node.server = Postgres { process, ..Postgres::default() };
+        node.sickness.take_if(|(sickness, _)| *sickness == Sickness::CommitsHang);
         for other in self.ids() {
             if self.source_of(other) == Some(id) {
                 self.disconnect(other);
@@ -58,6 +81,12 @@ impl World {
     /// `era` is `None` without an election.
     pub(super) fn leave_recovery(&mut self, id: Id, era: Option<Era>, timeline: Timeline) -> Applied {
         let mut folder = self.node(id).disk.folder.clone()?;
+        if era.is_some_and(|era| era < self.node(id).announced_at_promotion) {
+            self.ledger.fail(Check::ReplacedStaysAway, format!("{} is promoted in an earlier era", name(id)));
+        }
+        if era.is_some_and(|era| era.timeline == timeline) {
+            self.check_forced(id, timeline);
+        }
         let reign = self.ledger.begin_reign(era, timeline, &folder.wal);
         folder.wal.append(timeline, reign);
         folder.is_standby = false;
@@ -68,13 +97,15 @@ impl World {
     }
 
     pub(super) fn become_primary(&mut self, id: Id, reign: ReignId) {
-        let writer = Writer { reign, senders: Default::default(), is_overdue: false };
+        let writer =
+            Writer { reign, senders: Default::default(), is_overdue: false, waits: self.names_standbys(id) };
         self.node_mut(id).server.process = Process::Primary(writer);
     }
 
     pub(super) fn write(&mut self, id: Id) -> Applied {
         let node = self.node(id);
         let (reign, timeline) = (node.writer()?.reign, node.end().timeline);
+        require(self.takes_writes(id))?;
         self.node_mut(id).disk.folder.as_mut()?.wal.append(timeline, reign);
         self.acknowledge(id);
         Some(())
@@ -91,6 +122,7 @@ impl World {
     /// The receiver connects to whatever server runs on its source's node.
     pub(super) fn receive(&mut self, id: Id) -> Applied {
         let from = self.source_of(id)?;
+        require(self.are_connected(id, from) && self.takes_writes(id))?;
         let (node, source) = (self.node(id), self.node(from));
         let (recovery, own, theirs) = (node.recovery()?, node.wal()?, source.disk.folder.as_ref()?);
         let available = match &source.server.process {
@@ -143,23 +175,41 @@ impl World {
         Some(())
     }
 
-    /// Every record counts as a commit. Without a quorum setting, none waits.
-    fn acknowledge(&mut self, id: Id) -> Applied {
+    /// Returns the end of the commits that wait for no standby any more, and the nodes that may have counted for that.
+    fn confirmed(&self, id: Id) -> Option<(Lsn, Vec<Id>)> {
         let node = self.node(id);
-        let (writer, mut lsn, mut members) = (node.writer()?, node.end().lsn, vec![id]);
-        if let Some(quorum) = &node.server.settings.quorum {
-            let named = writer.flushed(quorum.timeline).filter(|(name, _)| quorum.standbys.contains(*name));
-            let mut flushed: Vec<Lsn> = named.map(|(_, flushed)| flushed.min(lsn)).chain([lsn]).collect();
-            flushed.sort_unstable_by(|a, b| b.cmp(a));
-            lsn = *flushed.get(quorum.needed)?;
-            members.extend(quorum.standbys.iter().map(id_of));
-        }
-        let reign = writer.reign;
+        let (writer, end) = (node.writer()?, node.end().lsn);
+        let Some(quorum) = node.server.settings.quorum.as_ref().filter(|_| writer.waits) else {
+            return Some((end, vec![id]));
+        };
+        let named = writer.flushed(quorum.timeline).filter(|(name, _)| quorum.standbys.contains(*name));
+        let mut flushed: Vec<Lsn> = named.map(|(_, flushed)| flushed.min(end)).chain([end]).collect();
+        flushed.sort_unstable_by(|a, b| b.cmp(a));
+        Some((*flushed.get(quorum.needed)?, quorum.standbys.iter().map(id_of).chain([id]).collect()))
+    }
+
+    pub(super) fn is_confirmed(&self, id: Id) -> bool {
+        self.confirmed(id).is_some_and(|(lsn, _)| lsn == self.node(id).end().lsn)
+    }
+
+    /// Every record counts as a commit.
+    fn acknowledge(&mut self, id: Id) -> Applied {
+        let (node, (lsn, members)) = (self.node(id), self.confirmed(id)?);
+        let reign = node.writer()?.reign;
         require(node.wal()?.holds(reign, lsn))?;
-        let copies =
-            members.iter().filter(|&&it| self.node(it).wal().is_some_and(|wal| wal.holds(reign, lsn)));
-        let is_on_majority = copies.count() > members.len() / 2;
-        self.ledger.acknowledge(name(id), reign, lsn, is_on_majority);
+        let copies = members
+            .iter()
+            .filter(|&&it| self.node(it).wal().is_some_and(|wal| wal.holds(reign, lsn)))
+            .count();
+        // The only member may wait for any one of those that are to join.
+        let is_joined =
+            self.needs_second_copy && node.server.settings.quorum.as_ref().is_some_and(|it| it.needed == 1);
+        let before = self.last_commit();
+        self.ledger.acknowledge(name(id), reign, lsn, copies > members.len() / 2 || is_joined && copies > 1);
+        // The first primary may have run before the agent did.
+        if self.needs_second_copy && copies < 2 && reign > 0 && self.last_commit() != before {
+            self.ledger.fail(Check::SecondCopy, format!("{} acknowledges {} alone", name(id), lsn.0));
+        }
         Some(())
     }
 

@@ -25,6 +25,10 @@ impl Wal {
         self.0.extend(source.0.get(self.0.len()));
     }
 
+    pub(super) fn up_to(&self, lsn: Lsn) -> Wal {
+        Wal(self.0.iter().take(lsn.0 as usize).copied().collect())
+    }
+
     pub(super) fn end(&self) -> Position {
         Position { timeline: self.0.last().map_or(0, |last| last.timeline), lsn: Lsn(self.0.len() as u64) }
     }

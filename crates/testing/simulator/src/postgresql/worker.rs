@@ -2,68 +2,111 @@
 //! The agent's shell: it observes, lets the real core decide, publishes the report, and carries out the step.
 
 use super::ledger::Check;
-use super::node::{Folder, Node, Presence, Process, id as id_of, name};
+use super::node::{Folder, Node, Postgres, Process, id as id_of, name};
 use super::world::{Applied, require};
-use super::{Id, World};
+use super::{Id, Sickness, World};
 use model::NodeName;
-use replication::{Decision, Follower, Job, Record, Server, State, Step, View, score};
+use replication::{Archive, Decision, Follower, Job, Record, Server, State, Step, View, score};
 use std::sync::Arc;
 
 impl World {
-    fn observe(&self, id: Id, does_answer: bool) -> View {
+    pub(super) fn observe(&self, id: Id, does_answer: bool) -> View {
         let node = self.node(id);
-        let is_running = node.server.is_running();
-        View {
+        let (is_running, member) = (node.server.is_running(), &node.worker.member);
+        let is_silent = !does_answer || node.server.is_mute;
+        let has_archive = self.archive.is_some();
+        let mut view = View {
             node: name(id).clone(),
             goal: node.goal,
             wanted: Some(self.wanted.clone()),
-            accepts_loss: node.consent == Some(node.end()),
+            needs_second_copy: self.needs_second_copy,
+            consent: node.consent.filter(|_| member.reads_consent()),
             is_replica: false,
             restorer: None,
-            // This world has no CIB, so no member learns of another's era from it.
-            announced: Some(node.disk.record.as_ref().map(|it| it.members.era).unwrap_or_default()),
+            announced: node.worker.announced,
             record: node.disk.record.clone(),
             stamp: node.stamp,
             has_had_record: true,
             data: node.observe_data(self.can_rewind),
-            server: if is_running && !does_answer { Server::Busy } else { node.observe_server() },
+            server: if is_running && is_silent { Server::Busy } else { node.observe_server() },
             settings: (is_running && !node.server.is_foreign).then(|| node.server.settings.clone()),
             job: node.worker.job.clone(),
             target: node.worker.target,
             is_overdue: node.writer().is_some_and(|writer| writer.is_overdue),
+            is_synchronous: false,
+            can_fall_back: node.server.has_refused_settings,
+            archive: Archive {
+                is_configured: has_archive,
+                has_backups: has_archive,
+                ..node.worker.archive.clone()
+            },
             peers: node.reports(),
             pair: self.observe_pair(id),
+        };
+        view.is_synchronous = view.needs_synchrony() && node.writer().is_some_and(|writer| writer.waits);
+        if member.reads_restorer(&view) {
+            let is_near = |&other: &Id| {
+                other == id || !(self.is_apart() || self.is_abandoned(id) || self.is_abandoned(other))
+            };
+            view.restorer = self.restorer.filter(is_near).map(|restorer| name(restorer).clone());
         }
+        if member.reads_era(&view) {
+            view.announced = Some(node.announced);
+        }
+        view
     }
 
     pub(super) fn decide(&mut self, id: Id, does_answer: bool) -> Applied {
-        let node = self.node(id);
-        require(node.presence != Presence::Off && node.worker.step.is_none())?;
-        let (mut view, mut member) = (self.observe(id, does_answer), node.worker.member.clone());
-        let Decision { mut report, step, mandate } = member.decide(&view);
-        if let (State::Primary(primary), Server::Primary(flushed)) = (&mut report.state, &view.server) {
-            primary.followers = flushed.keys().map(|name| (name.clone(), Follower::default())).collect();
+        let before = self.node(id).clone();
+        require(before.is_active())?;
+        match before.worker.step {
+            None => self.take_decision(id, does_answer),
+            Some(_) => self.assess(id, &before.worker.round.as_ref()?.outdated()),
         }
+        require(*self.node(id) != before)
+    }
+
+    fn take_decision(&mut self, id: Id, does_answer: bool) {
+        let mut view = self.observe(id, does_answer);
+        let decision = self.node_mut(id).worker.member.decide(&view);
+        if let Err(invariant) = decision.check_invariants(&view) {
+            self.ledger.fail(
+                Check::ValidSteps,
+                format!("{}: {:?} violates that {invariant}", name(id), decision.step),
+            );
+        }
+        let Decision { mut report, step, mandate, accepts_loss, ends_restore, .. } = decision;
+        if report.has_vote && self.node(id).wal().is_none() {
+            self.ledger.fail(Check::ValidSteps, format!("{} votes with damaged data", name(id)));
+        }
+        self.restorer.take_if(|_| ends_restore);
+        let node = self.node_mut(id);
         if let (State::Primary(primary), Some(folder)) = (&mut report.state, &node.disk.folder) {
             primary.oldest = folder.oldest;
         }
-        view.peers.insert(view.node.clone(), report.clone());
-        let score = score(&view.node, &view.peers, view.accepts_loss).value();
-        let is_same =
-            (&member, score, Some(&report)) == (&node.worker.member, node.score, node.report.as_deref());
-        require(step.is_some() || mandate.is_some() || !is_same)?;
-        if report.has_vote && node.wal().is_none() {
-            self.ledger.fail(Check::ValidSteps, format!("{} votes with damaged data", name(id)));
+        if !matches!(step, Some(Step::Copy(..) | Step::Fetch(..))) {
+            (node.worker.archive.fetched, node.worker.archive.is_exhausted) = Default::default();
         }
+        (node.worker.step, node.worker.announced, node.mandate) =
+            (step, view.announced, mandate.or(node.mandate));
+        if self.clock.is_some() {
+            let round = self.round(id, &view, report, accepts_loss);
+            self.assess(id, &round);
+            self.node_mut(id).worker.round = Some(Arc::new(round));
+            return;
+        }
+        if let (State::Primary(primary), Server::Primary(flushed)) = (&mut report.state, &view.server) {
+            primary.followers = flushed.keys().map(|name| (name.clone(), Follower::default())).collect();
+        }
+        view.peers.insert(view.node.clone(), report.clone());
         let node = self.node_mut(id);
-        (node.worker.member, node.worker.step, node.score) = (member, step, score);
-        (node.report, node.mandate) = (Some(Arc::new(report)), mandate.or(node.mandate));
-        Some(())
+        (node.report, node.score) =
+            (Some(Arc::new(report)), score(&view.node, &view.peers, accepts_loss).value());
     }
 
     /// A step may fail, since the world has moved on after the decision.
     pub(super) fn perform(&mut self, id: Id) -> Applied {
-        let step = self.node(id).worker.step.clone()?;
+        let step = self.node(id).worker.step.clone().filter(|_| !self.node(id).has(Sickness::DiskHangs))?;
         self.node_mut(id).worker.step = None;
         if let Some(objection) = objection(self.node(id), &step) {
             self.ledger.fail(Check::ValidSteps, format!("{}: {step:?} {objection}", name(id)));
@@ -89,7 +132,7 @@ impl World {
             Step::Promote(timeline) => self.recovery_mut(id)?.promotion = Some(timeline),
             Step::Checkpoint => self.checkpoint(id)?,
             Step::AskPosition(primary) => {
-                self.node_mut(id).worker.target = Some(self.folder_of_primary(&primary)?.wal.end());
+                self.node_mut(id).worker.target = Some(self.folder_of_primary(id, &primary)?.wal.end());
             }
             Step::Rewind(primary, _) => {
                 node.disk.folder.as_mut()?.is_damaged = true;
@@ -98,8 +141,13 @@ impl World {
             }
             Step::Copy(source, _) => node.worker.job = Some(Job::Copying(source)),
             Step::CancelCopy => node.worker.end_job(),
-            Step::Recover => self.ledger.fail(Check::ValidSteps, format!("{} recovers unasked", name(id))),
-            Step::Announce(_) => self.ledger.fail(Check::ValidSteps, format!("{} announces again", name(id))),
+            Step::Fetch(goal, _) => self.fetch(id, &goal)?,
+            Step::FallBack => (node.worker.falls_back, node.server) = (true, Postgres::default()),
+            Step::Recover => node.worker.job = Some(Job::Recovering),
+            Step::Announce(era) => {
+                (node.announced, node.worker.announced) = (era, Some(era));
+                self.share_cib();
+            }
             Step::Replace => {
                 let old = node.disk.folder.replace(node.worker.copy.take()?);
                 node.disk.set_aside.extend(old.filter(|old| !old.is_damaged).map(|old| old.wal));
@@ -112,8 +160,14 @@ impl World {
     pub(super) fn end_job(&mut self, id: Id) -> Applied {
         let node = self.node(id);
         match node.worker.job.clone()? {
+            Job::Copying(source) if source.timeline.is_none() => {
+                let copy = self.archive.as_ref().map(|archive| archive.backup.clone());
+                let worker = &mut self.node_mut(id).worker;
+                (worker.job, worker.copy) = (Some(Job::Copied(source)), copy);
+            }
+            Job::Recovering => self.end_recovery(id)?,
             Job::Copying(source) => {
-                let theirs = self.folder_of_primary(&source.node);
+                let theirs = self.folder_of_primary(id, &source.node);
                 let copy = theirs
                     .filter(|it| Some(it.wal.end().timeline) == source.timeline)
                     .map(|it| Folder { oldest: it.wal.end().lsn, is_standby: true, ..it.clone() });
@@ -123,7 +177,7 @@ impl World {
             Job::Rewinding => {
                 let own = node.disk.folder.as_ref()?;
                 // `pg_rewind` goes by the timeline of the source's last checkpoint, and succeeds if it sees no fork.
-                let rewound = self.folder_of_primary(name(node.worker.rewinds_from?)).map(|theirs| {
+                let rewound = self.folder_of_primary(id, name(node.worker.rewinds_from?)).map(|theirs| {
                     let result = if theirs.checkpointed == own.wal.end().timeline { own } else { theirs };
                     Folder { is_standby: true, is_damaged: false, ..result.clone() }
                 });
@@ -133,7 +187,7 @@ impl World {
                     (node.disk.folder, node.worker.job) = (rewound, Some(Job::Finished));
                 }
             }
-            Job::Copied(_) | Job::Recovering | Job::Finished => return None,
+            Job::Copied(_) | Job::Finished => return None,
         }
         Some(())
     }
@@ -141,7 +195,7 @@ impl World {
     pub(super) fn hold(&mut self, id: Id) -> Applied {
         let node = self.node(id);
         let end = node.end();
-        require(node.presence != Presence::Off && node.worker.step.is_none())?;
+        require(node.is_active() && node.worker.step.is_none())?;
         let old = node.disk.record.as_ref()?;
         let new = Record { held: end, witnessed: self.observe(id, true).testimony(old), ..old.clone() };
         require(new != *old && self.has_vote(id))?;
@@ -154,8 +208,9 @@ impl World {
         self.node(id).worker.member.clone().decide(&self.observe(id, true)).report.has_vote
     }
 
-    fn folder_of_primary(&self, name: &NodeName) -> Option<&Folder> {
+    fn folder_of_primary(&self, client: Id, name: &NodeName) -> Option<&Folder> {
         let node = self.node(id_of(name));
+        require(self.are_connected(client, id_of(name)))?;
         node.writer().and(node.disk.folder.as_ref())
     }
 }

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! All nodes, and the dispatch of actions.
 
+use super::archive::Archive;
 use super::ledger::Ledger;
 use super::link::Link;
 use super::node::{Folder, Node, Presence, Word, name};
 use super::wal::Wal;
 use super::{Action, Id};
 use crate::checks::Violation;
+use model::Instant;
 use replication::{Goal, Names, Source, Timeline};
 use std::ops::Range;
 use std::sync::Arc;
@@ -32,6 +34,26 @@ pub struct Setup {
     pub can_rewind: bool,
     /// Counts only with two nodes.
     pub has_witness: bool,
+    /// Without one, no member is sick, and a standby counts as stalled at any time.
+    pub has_clock: bool,
+    pub has_archive: bool,
+    pub needs_second_copy: bool,
+}
+
+impl Setup {
+    /// Returns a new database on all nodes, without any of the options.
+    pub const fn of(nodes: usize) -> Setup {
+        Setup {
+            nodes,
+            members: nodes,
+            opening: Opening::Founding,
+            can_rewind: true,
+            has_witness: false,
+            has_clock: false,
+            has_archive: false,
+            needs_second_copy: false,
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -43,6 +65,12 @@ pub struct World {
     /// `None` unless there are two nodes.
     pub(super) link: Option<Link>,
     pub(super) ledger: Ledger,
+    pub(super) clock: Option<Instant>,
+    pub(super) archive: Option<Archive>,
+    /// The node that has the attribute of a restore.
+    pub(super) restorer: Option<Id>,
+    pub(super) needs_second_copy: bool,
+    pub(super) has_bad_settings: bool,
 }
 
 impl World {
@@ -53,12 +81,19 @@ impl World {
             can_rewind: setup.can_rewind,
             link: (setup.nodes == 2).then(|| Link::new(setup.has_witness)),
             ledger: Ledger::default(),
+            clock: setup.has_clock.then(Instant::default),
+            archive: None,
+            restorer: None,
+            needs_second_copy: setup.needs_second_copy,
+            has_bad_settings: false,
         };
         let mut wal = Wal::default();
         let reign = world.ledger.begin_reign(Some(Default::default()), 1, &wal);
         wal.append(1, reign);
         let folder = Folder { wal, checkpointed: 1, ..Folder::default() };
         world.node_mut(0).disk.folder = Some(folder.clone());
+        world.archive =
+            setup.has_archive.then(|| Archive::new(Folder { is_standby: true, ..folder.clone() }));
         if setup.opening == Opening::Standbys {
             for id in 0..setup.members {
                 world.node_mut(id).disk.folder = Some(Folder { is_standby: true, ..folder.clone() });
@@ -103,7 +138,7 @@ impl World {
         self.ledger.violation()
     }
 
-    /// Returns whether the action was enabled. [`Action::Recover`] needs a [`Run`](super::Run).
+    /// Returns whether the action was enabled. [`Action::Recover`] and [`Action::Ordeal`] need a [`Run`](super::Run).
     pub fn apply(&mut self, action: Action) -> bool {
         let applied = match action {
             Action::Decide(id) => self.decide(id, true),
@@ -154,7 +189,22 @@ impl World {
             Action::Restore(id) => self.restore(id),
             Action::RollBack(id) => self.roll_back(id),
             Action::PromoteByHand(id) => self.promote_by_hand(id),
-            Action::Recover(_) => None,
+            Action::Survey(id) => self.survey(id),
+            Action::Tick => self.tick(),
+            Action::Reload(id) => self.reload(id),
+            Action::Archive(id) => self.archive_wal(id),
+            Action::Stop(id) => self.stop(id),
+            Action::StopAll => self.stop_all(),
+            Action::Probe(id) => self.probe(id),
+            Action::GiveWay(id) => self.give_way(id),
+            Action::GiveUp(id) => self.give_up(id),
+            Action::RestoreDatabase(id) => self.restore_from_archive(id),
+            Action::SpoilSettings => require(!std::mem::replace(&mut self.has_bad_settings, true)),
+            Action::MendSettings => require(std::mem::take(&mut self.has_bad_settings)),
+            Action::Sicken(id, sickness) => self.sicken(id, sickness),
+            Action::Mute(id) => self.mute(id),
+            Action::Heal(id) => self.heal(id),
+            Action::Recover(_) | Action::Ordeal(_) => None,
         };
         applied.is_some()
     }

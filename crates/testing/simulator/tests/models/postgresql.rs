@@ -4,12 +4,11 @@
 //!
 //! A member's turn is atomic here: it reads the reports, decides and acts. The simulator's seeds interleave those too.
 
-use simulator::postgresql::{Action, Id, Loss, Opening, Run, Setup, World};
+use simulator::postgresql::{Action, Id, Loss, Run, Setup, World};
 use stateright::{Checker, HasDiscoveries, Model, Path, Property};
 
-const THREE: Setup =
-    Setup { nodes: 3, members: 3, opening: Opening::Founding, can_rewind: true, has_witness: false };
-const PAIR: Setup = Setup { nodes: 2, members: 2, has_witness: true, ..THREE };
+const THREE: Setup = Setup::of(3);
+const PAIR: Setup = Setup { has_witness: true, ..Setup::of(2) };
 
 /// The reports that a member reads in its turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,7 +86,7 @@ impl State {
 
 fn turn(world: &mut World, id: Id, sight: Sight) -> bool {
     let mut is_active = false;
-    for action in [Action::Advance, Action::EndJob, Action::Checkpoint] {
+    for action in [Action::Advance, Action::Reload, Action::EndJob, Action::Checkpoint] {
         is_active |= world.apply(action(id));
     }
     for from in world.ids() {

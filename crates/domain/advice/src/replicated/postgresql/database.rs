@@ -21,6 +21,8 @@ pub struct Database {
     pub wanted: Names,
     /// The nodes that follow without being members.
     pub replicas: Names,
+    /// The parameter `require_second_copy`.
+    pub needs_second_copy: bool,
     /// Those of the nodes on which the resource is active.
     pub reports: Reports,
 }
@@ -72,6 +74,9 @@ impl Database {
             root: service.root.to_owned(),
             primitive: service.name.to_owned(),
             wanted,
+            needs_second_copy: service
+                .parameter("require_second_copy", None)
+                .is_some_and(|it| model::parse_bool(&it) != Some(false)),
             replicas: replicas.map(|it| it.names()).unwrap_or_default(),
             reports: Placement::of(cluster, service.root).running.into_iter().filter_map(report).collect(),
         }
@@ -190,6 +195,10 @@ impl Database {
             Some((node, ailment)) if *ailment != Ailment::Unconfirmed => {
                 Some(format!("on {node}, {ailment}"))
             }
+            _ if self.needs_second_copy && all <= 2 => {
+                (self.wanted.union(&members.names).filter(|node| is_counted(node)).count() < 2)
+                    .then(|| "require_second_copy is set, and no second member can store them".to_owned())
+            }
             // The primary of a pair goes on alone within seconds, so only its own word shows that it cannot.
             None if members.is_pair => None,
             Some((node, _)) if let Some(partner) = members.partner(node) => Some(format!(
@@ -216,13 +225,15 @@ impl Database {
 
     /// Whether the primary is the only member of a database that should have two.
     pub fn has_one_copy(&self) -> bool {
-        self.wanted.len() == 2 && self.members().is_some_and(|members| members.names.len() == 1)
+        self.wanted.len() == 2
+            && !self.needs_second_copy
+            && self.members().is_some_and(|members| members.names.len() == 1)
     }
 
     /// Whether a change would leave one member of a pair alone.
     pub fn loses_second_copy(&self, after: &Placement) -> bool {
         let pair = self.members().filter(|members| members.is_pair && after.promoted.is_some());
-        pair.is_some_and(|members| !members.names.is_subset(&after.running))
+        !self.needs_second_copy && pair.is_some_and(|members| !members.names.is_subset(&after.running))
     }
 
     /// Returns the reason why the database would not serve after a change, as a clause about it.

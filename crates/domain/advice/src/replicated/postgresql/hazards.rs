@@ -87,6 +87,12 @@ fn troubles(database: &Database) -> Vec<Hazard> {
         let detail = format!("{names}; run 'systole restart {name} --rolling'");
         add(Risk::PendingRestart, format!("settings of {name} wait for a restart on {nodes}"), detail);
     }
+    for (names, nodes) in grouped(database, |it| listed(&it.heavy_slots)) {
+        let detail = format!(
+            "{names}; let their clients catch up, or remove unused ones with pg_drop_replication_slot()"
+        );
+        add(Risk::IdleSlot, format!("replication slots of {name} keep much WAL on {nodes}"), detail);
+    }
     for (_, nodes) in grouped(database, |it| it.keeps_too_much.then(String::new)) {
         let detail = "it may have the only copy of a commit; look at it, and remove it yourself".to_owned();
         add(Risk::KeptData, format!("the folder kept of {name} exceeds its limit on {nodes}"), detail);

@@ -10,7 +10,7 @@ pub use marks::Mark;
 pub use reader::Scan;
 
 use super::control::u32_at;
-use replication::{Log, Lsn, Position, Timeline};
+use replication::{Fork, Log, Lsn, Position, Timeline};
 use std::collections::BTreeSet;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
@@ -107,14 +107,28 @@ impl Wal {
         self.histories.iter().copied().filter(move |&it| it > timeline)
     }
 
-    /// Reads a history file: lines of a timeline, the LSN at which it ended, and a reason (`timeline.c`).
     pub fn forks(&self, timeline: Timeline) -> Vec<Position> {
-        let fork = |line: &str| {
-            let mut words = line.split_whitespace();
-            Some(Position { timeline: words.next()?.parse().ok()?, lsn: words.next()?.parse().ok()? })
-        };
-        super::read_text(&self.history_file(timeline)).unwrap_or_default().lines().filter_map(fork).collect()
+        let text = super::read_text(&self.history_file(timeline)).unwrap_or_default();
+        parse_history(&text).into_iter().map(|fork| fork.at).collect()
     }
+
+    pub const fn segment_bytes(&self) -> u64 {
+        self.segment_bytes
+    }
+
+    pub fn file(&self, name: &str) -> PathBuf {
+        self.folder.join(name)
+    }
+}
+
+/// Reads lines of a timeline, the LSN at which it ended, and a reason (`timeline.c`; `getRecoveryStopReason` in `xlogrecovery.c`).
+pub fn parse_history(text: &str) -> Vec<Fork> {
+    let fork = |line: &str| {
+        let mut words = line.split_whitespace();
+        let at = Position { timeline: words.next()?.parse().ok()?, lsn: words.next()?.parse().ok()? };
+        Some(Fork { at, is_targeted: !line.contains("no recovery target specified") })
+    };
+    text.lines().filter_map(fork).collect()
 }
 
 fn segment_number(high: u32, low: u32, segment_bytes: u64) -> u64 {

@@ -17,6 +17,8 @@ pub enum Ailment {
     DiskHangs,
     DiskFull,
     ReplicationCut,
+    /// The card for the clients and the replication fails. Corosync goes on, as if it had a second link.
+    CardFails,
 }
 
 impl Postgres {
@@ -39,6 +41,7 @@ impl Postgres {
         match ailment {
             Ailment::DiskHangs => outside("hang_volume")?,
             Ailment::ReplicationCut => outside("drop_replication")?,
+            Ailment::CardFails => outside("drop_both 'meta l4proto tcp'")?,
             Ailment::DiskFull => self.cluster.fault(&roles.primary, "fill-volume").map(drop)?,
         }
         let successor = || {
