@@ -54,12 +54,10 @@ pub fn gives_way(node: &NodeName, reports: &Reports) -> bool {
     ready.retain(|other, report| other != node && report.has_vote && report.reaches.is_some());
     if let Some(partner) = members.partner(node) {
         // Rule D20.
-        return match own.ailment {
-            Some(Ailment::Unconfirmed) => {
-                reports.get(partner).is_some_and(|it| it.is_better_placed_than(own))
-            }
-            _ => ready.get(partner).is_some_and(|report| report.proof > Proof::Missing),
-        };
+        let is_own_fault = own.ailment != Some(Ailment::Unconfirmed);
+        let can_take_over =
+            |it: &Report| it.proof > Proof::Missing && (is_own_fault || it.is_better_placed_than(own));
+        return ready.get(partner).is_some_and(can_take_over);
     }
     ready.keys().any(|successor| {
         let reaches = |report: &Report| report.reaches.iter().flatten().any(|it| it == successor);

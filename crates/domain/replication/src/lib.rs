@@ -53,7 +53,7 @@ pub use report::{Attribute, Follower, Obstacle, Primary, Report, Reports, Stage,
 pub use score::score;
 pub use standing::Standing;
 pub use view::{
-    Archive, Consent, Data, Goal, Job, Quorum, Recovery, Server, Settings, Source, Standby, View,
+    Archive, ArchiveUse, Consent, Data, Goal, Job, Quorum, Recovery, Server, Settings, Source, Standby, View,
 };
 pub use witness::Stamp;
 

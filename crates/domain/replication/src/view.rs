@@ -50,23 +50,41 @@ pub struct Data {
 pub struct Consent {
     /// The end of the member's WAL, so that the consent works once.
     pub position: Position,
-    pub uses_archive: bool,
+    pub archive: ArchiveUse,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum ArchiveUse {
+    /// The member replays what it finds.
+    Any,
+    /// The administrator was told that the archive reaches this far, and has accepted no greater loss.
+    UpTo(Position),
+    Ignored,
 }
 
 impl Consent {
-    /// Returns the consent if `text` is one.
+    /// Reads what `Display` writes.
     pub fn parse(text: &str) -> Option<Consent> {
-        let (timeline, lsn) = text.trim_end_matches(Consent::WITHOUT_ARCHIVE).split_once(':')?;
-        let position = Position { timeline: timeline.parse().ok()?, lsn: lsn.parse().ok()? };
-        Some(Consent { position, uses_archive: !text.ends_with(Consent::WITHOUT_ARCHIVE) })
+        let position = |text: &str| {
+            let (timeline, lsn) = text.split_once(':')?;
+            Some(Position { timeline: timeline.parse().ok()?, lsn: lsn.parse().ok()? })
+        };
+        let (own, archive) = match text.split_once(" archive=") {
+            None => (text, ArchiveUse::Any),
+            Some((own, "ignored")) => (own, ArchiveUse::Ignored),
+            Some((own, end)) => (own, ArchiveUse::UpTo(position(end)?)),
+        };
+        Some(Consent { position: position(own)?, archive })
     }
-
-    const WITHOUT_ARCHIVE: &str = " without the archive";
 }
 
 impl fmt::Display for Consent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.position, if self.uses_archive { "" } else { Consent::WITHOUT_ARCHIVE })
+        match self.archive {
+            ArchiveUse::Any => write!(f, "{}", self.position),
+            ArchiveUse::UpTo(end) => write!(f, "{} archive={end}", self.position),
+            ArchiveUse::Ignored => write!(f, "{} archive=ignored", self.position),
+        }
     }
 }
 
@@ -386,7 +404,7 @@ pub(crate) mod tests {
     }
 
     pub(crate) fn consent(view: &View) -> Option<Consent> {
-        Some(Consent { position: view.log()?.end, uses_archive: true })
+        Some(Consent { position: view.log()?.end, archive: ArchiveUse::Any })
     }
 
     /// Returns the report of such a voter.

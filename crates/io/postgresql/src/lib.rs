@@ -9,6 +9,7 @@ mod account;
 mod actions;
 mod attributes;
 mod channel;
+mod cib;
 mod journal;
 mod mandate;
 mod monitor;

@@ -4,6 +4,7 @@
 use crate::account::as_root;
 use crate::attributes::{Attributes, parsed};
 use crate::channel::{Channel, Note};
+use crate::cib;
 use crate::journal::log;
 use crate::mandate::MandateFile;
 use crate::resource::Resource;
@@ -66,7 +67,14 @@ impl<'r> Parting<'r> {
     pub fn end(mut self) -> Result<()> {
         let peers = self.peers();
         let not_promoted_for = Channel::of(self.resource).age(Note::NotPromoted);
-        if is_restarting(&self.own, &peers, not_promoted_for) { Ok(()) } else { self.waive(&peers) }
+        // If both members are being stopped, the other's report may not show that yet.
+        let is_in_pair = self.own.partner(&self.resource.node).is_some();
+        if is_restarting(&self.own, &peers, not_promoted_for)
+            || is_in_pair && cib::is_disabled(&self.resource.id)
+        {
+            return Ok(());
+        }
+        self.waive(&peers)
     }
 
     /// Waives for a member whose resource is stopped, if the other one has asked for that.

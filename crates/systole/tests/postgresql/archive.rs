@@ -383,7 +383,8 @@ fn a_forced_promotion_replays_the_archive_and_takes_a_later_timeline() {
             ensure!(segment[..8] > *used, "{segment} follows the timeline {used}");
             archive.until_it_has(&segment)?;
             ensure!(database.kept(last).iter().any(|name| name.ends_with("-data")) == diverges);
-            ensure!(!database.log(last).contains("archive command failed"));
+            // Without the archive, it ends the same timeline again, and offers its last segment a second time.
+            ensure!(!option.is_empty() || !database.log(last).contains("archive command failed"));
             standbys(last).into_iter().try_for_each(|node| database.set_standby(node, false))?;
             database.all_have(rows)
         });

@@ -32,6 +32,8 @@ fn role_checks_and_ratings_follow_the_primary() {
         database.until("the roles", || {
             answers("/primary") == [200, 503] && answers("/replica?lag=16MB") == [503, 200]
         })?;
+        // The reload is followed by a promotion.
+        database.tool("crm_resource", &["--wait"]).and_then(|_| database.whole())?;
         ensure!(answers("/restart") == [404; 2] && answers("/replica?lag=some") == [400; 2]);
         database.expect(&format!("move db-clone {new} --yes"), 0, "is promoted")?;
         database.until("the new roles", || answers("/") == [503, 200] && answers("/sync") == [200, 503])?;

@@ -10,7 +10,7 @@ use model::{ExitCode, NodeName};
 use output::Output;
 use output::command_line::{CommonOptions, Tool};
 use output::confirm::{Consent, confirm};
-use replication::{Attribute, Position, Prospect, State, describe};
+use replication::{ArchiveUse, Attribute, Position, Prospect, State, describe};
 use std::time::{Duration, Instant};
 
 /// The consent is withdrawn if the cluster has not begun the promotion by then, so that it cannot take effect later.
@@ -91,7 +91,12 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         confirm(&format!("the commits of {root} that {node} then lacks will be lost"), out)?;
     }
     let name = Attribute::AcceptLoss.name(&database.primitive);
-    let consent = replication::Consent { position, uses_archive: !options.ignore_archive };
+    let archive = match prospect {
+        _ if options.ignore_archive && prospect.is_some() => ArchiveUse::Ignored,
+        Some(Prospect::Known { gain: Some(end), .. }) => ArchiveUse::UpTo(end),
+        _ => ArchiveUse::Any,
+    };
+    let consent = replication::Consent { position, archive };
     send(node, Update::set(&name, &consent.to_string()))?;
     let promoted = until_promoted(root, node);
     promoted.and(send(node, Update::unset(&name)))?;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Follows a primary's commits: whether they wait for standbys, and whether there is reason for a trial commit (rule D15).
 
-use super::signs::{Commits, Round, Trial};
+use super::signs::{Commits, Round, Signs, Trial};
 use crate::lasting::Lasting;
 use crate::{Lsn, Position, Reports, State};
 use model::{Instant, NodeName};
@@ -17,14 +17,16 @@ pub(super) struct Flow {
     /// Sessions write, and none completes.
     unfinished: Lasting<u64>,
     unanswered: Lasting,
+    /// A standby may be out of reach, although its sender is still there.
+    half_open: Lasting,
     /// The positions that the standbys report.
     held: Lasting<BTreeMap<NodeName, Position>>,
     committed_at: Option<Instant>,
 }
 
 impl Flow {
-    pub fn observe(&mut self, now: Instant, node: &NodeName, round: &Round, trial: Trial, peers: &Reports) {
-        if let Trial::Committed(ago) = trial {
+    pub fn observe(&mut self, now: Instant, node: &NodeName, round: &Round, signs: &Signs, peers: &Reports) {
+        if let Trial::Committed(ago) = signs.trial {
             self.committed_at = Some(Instant::since_origin(now.elapsed().saturating_sub(ago)));
         }
         // A standby that has no report any more has got nothing.
@@ -32,6 +34,9 @@ impl Flow {
         held.extend(peers.iter().map(|(other, report)| (other.clone(), report.held)));
         self.held.observe(now, Some(held));
         self.unanswered.holds(now, round.commits.is_none());
+        let mut followers = round.report.primary().into_iter().flat_map(|primary| primary.followers.keys());
+        let has_left = |other| peers.get(other).is_some_and(|report| report.state == State::Connecting);
+        self.half_open.holds(now, followers.any(|other| signs.links.lacks_carrier || has_left(other)));
         let Some(Commits { flushed, confirmed, activity }) = round.commits else {
             return self.observe_reports(now, node, round, peers);
         };
@@ -60,9 +65,9 @@ impl Flow {
         self.unstored.lasted(now).max(self.unreplayed.lasted(now))
     }
 
-    /// Returns the time for which the server has not answered, or no writing session has got to its end.
+    /// Returns the time for which the server has not answered, no writing session has got to its end, or a standby may be gone.
     pub fn in_doubt_for(&self, now: Instant) -> Option<Duration> {
-        self.unanswered.lasted(now).max(self.unfinished.lasted(now))
+        self.unanswered.lasted(now).max(self.unfinished.lasted(now)).max(self.half_open.lasted(now))
     }
 
     /// Returns the time since a standby has last reported new WAL.

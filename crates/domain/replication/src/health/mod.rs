@@ -42,6 +42,7 @@ pub struct Health {
     failing_tables: Lasting,
     failing_disk: Lasting,
     stopped: Lasting,
+    unready: Lasting,
     absence: Lasting,
     summoned_at: Option<Instant>,
     awaits_router: bool,
@@ -80,7 +81,7 @@ impl Health {
         let mut report = round.report.clone();
         let is_primary = report.primary().is_some();
         match is_primary {
-            true => self.flow.observe(now, node, round, signs.trial, peers),
+            true => self.flow.observe(now, node, round, signs, peers),
             false => self.flow = Flow::default(),
         }
         let symptoms = self.symptoms(now, round, signs);
@@ -95,7 +96,9 @@ impl Health {
         report.reaches.take_if(|_| !is_ready);
 
         self.awaits_router = signs.links.router == Router::Unasked;
-        let compares_links = if is_primary { self.is_stalled(now) } else { is_ready };
+        // A waiver is for good, so a slow moment must not cause one.
+        let is_sound = report.ailment.is_none() && self.unready.holds(now, !is_ready) < Some(FAULT_TIME);
+        let compares_links = if is_primary { self.is_stalled(now) } else { is_sound };
         let is_pair = report.partner(node).is_some() && !flaw::has(Flaw::PgIgnoresLinks);
         report.lost_links = (is_pair && compares_links).then(|| signs.links.lost());
         let summons = self.summons(now, node, round, &mut report);

@@ -4,7 +4,7 @@
 use super::{Course, Member, Need, Step, configure, has_vote, is_complete, once_started, standby_settings};
 use crate::{
     Condition, Job, Log, Lsn, Members, Obstacle, Position, Primary, Record, Report, Server, Source, Stage,
-    State, View,
+    Stamp, State, View,
 };
 use model::{Flaw, NodeName, flaw};
 
@@ -74,6 +74,15 @@ impl Member {
         // Without a record, nothing shows that its last timeline began with an election, and has a number of its own.
         if record.is_none() && view.data.as_ref().is_some_and(|data| !data.is_standby) {
             return copy(view, &leader, Need::Unusable);
+        }
+        // Nor does anything but the stamp show that its timelines are those of this era.
+        let is_of_other_era =
+            |stamp: Stamp| stamp.system() == leader.system && stamp.era() != leader.members.era;
+        if record.is_none()
+            && view.stamp.is_some_and(is_of_other_era)
+            && view.data.as_ref().is_some_and(|data| !data.is_backup)
+        {
+            return copy(view, &leader, Need::ForcedPromotion);
         }
         // A former primary's data becomes a standby's before its record changes, or it would look promoted by hand.
         if view.server == Server::Stopped

@@ -2,7 +2,7 @@
 //! A restored backup that the administrator makes the database (rule D16).
 
 use super::{Course, Step, found, is_complete};
-use crate::{Archived, Era, Job, Obstacle, Record, Server, State, View};
+use crate::{Archived, Condition, Era, Job, Obstacle, Record, Server, State, View};
 
 /// Returns `None` unless this member is asked to restore, and has something to do for that.
 pub(super) fn course(view: &View) -> Option<Course> {
@@ -15,7 +15,11 @@ pub(super) fn course(view: &View) -> Option<Course> {
     let refusal = Some((State::Blocked(Obstacle::NoBackup), None));
     let Some(data) = &view.data else { return refusal };
     if data.recovery.is_some() {
-        return Some((State::Recovering, Some(Step::Recover)));
+        // The recovery takes the archive's next timeline. If the record's was never archived, the result would pass for the recorded data.
+        let complete = view.record.clone().filter(|record| record.condition == Condition::Complete);
+        let step = complete
+            .map_or(Step::Recover, |old| Step::Store(Record { condition: Condition::CatchingUp, ..old }));
+        return Some((State::Recovering, Some(step)));
     }
     if view.announced.is_none() {
         return Some((State::Recovering, None));
@@ -58,6 +62,11 @@ mod tests {
         let peers = [("a".into(), peer(&[(1, 10), (7, 20)]))].into();
         let mut restored = View { node: "b".into(), server: Server::Stopped, data, peers, ..old.clone() };
         let unfinished = restored.data.clone().map(|it| Data { recovery: Some(Recovery::Targeted), ..it });
+        let Some(Step::Store(given_up)) = decide(&View { data: unfinished.clone(), ..restored.clone() }).step
+        else {
+            panic!()
+        };
+        restored.record = Some(given_up);
         assert_eq!(decide(&View { data: unfinished, ..restored.clone() }).step, Some(Step::Recover));
         let Some(Step::Store(record)) = decide(&restored).step else { panic!() };
         assert_eq!(record.reserved, 7);

@@ -2,7 +2,10 @@
 //! Takes from the archive all that it has, before a forced promotion (rule D22).
 
 use super::{Course, Need, Step, campaign, configure, standby_settings};
-use crate::{Archived, Condition, Consent, Job, Log, Record, Server, Source, State, Timeline, View};
+use crate::{
+    ArchiveUse, Archived, Condition, Consent, Holdings, Job, Log, Record, Server, Source, State, Timeline,
+    View,
+};
 use model::{Flaw, flaw};
 
 /// The use of one consent.
@@ -23,20 +26,21 @@ enum Stage {
 }
 
 impl Salvage {
-    /// Returns `None` unless the consent is for this very data, which needs it, and the archive has been read.
+    /// Returns `None` unless the consent is for this very data, which needs it, and the archive has what the administrator was told.
     pub fn begin(view: &View) -> Option<Salvage> {
         let consent = view.consent.filter(|it| view.log().is_some_and(|log| log.end == it.position))?;
         if !is_stuck(view) {
             return None;
         }
-        if !view.archive.is_configured || flaw::has(Flaw::PgIgnoresArchive) {
-            return Some(Salvage { consent, last_timeline: 0, stage: Stage::Done });
-        }
-        let holdings = view.holdings()?;
-        let stage = match holdings.goal(view.archive.has_backups).filter(|_| consent.uses_archive) {
-            Some((log, true)) => Stage::Restoring(log.clone()),
-            Some((log, false)) => Stage::Replaying(log.clone()),
-            None => Stage::Done,
+        let reads_archive = view.archive.is_configured && !flaw::has(Flaw::PgIgnoresArchive);
+        let holdings = if reads_archive { view.holdings()? } else { &Holdings::default() };
+        let stage = match (holdings.goal(view.archive.has_backups), consent.archive) {
+            (goal, ArchiveUse::UpTo(promised)) if goal.is_none_or(|(log, _)| !log.contains(promised)) => {
+                return None;
+            }
+            (None, _) | (_, ArchiveUse::Ignored) => Stage::Done,
+            (Some((log, true)), _) => Stage::Restoring(log.clone()),
+            (Some((log, false)), _) => Stage::Replaying(log.clone()),
         };
         Some(Salvage { consent, last_timeline: holdings.last_timeline, stage })
     }
@@ -108,4 +112,25 @@ fn replay(view: &View, record: &Record, goal: &Log) -> Option<Step> {
     let since = record.archived.map_or(goal.end.lsn, |known| known.since);
     let archived = Some(Archived { end: goal.end, since }).filter(|new| new.reach(log).is_some());
     (archived > record.archived).then(|| Step::Store(Record { archived, ..record.clone() }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::log::tests::log;
+    use crate::view::tests::standby;
+
+    #[test]
+    fn consent_does_not_cover_an_archive_that_has_less_than_was_said() {
+        let begins = |found: Option<u64>| {
+            let mut view = standby(&[(1, 10)]);
+            let (of, continuation) = (log(&[(1, 10)]).end, found.map(|lsn| log(&[(1, lsn)])));
+            let consent = Consent { position: of, archive: ArchiveUse::UpTo(log(&[(1, 50)]).end) };
+            view.consent = Consent::parse(&consent.to_string());
+            view.archive.is_configured = true;
+            view.archive.holdings = Some(Holdings { of, continuation, ..Holdings::default() });
+            Salvage::begin(&view).is_some()
+        };
+        assert_eq!([None, Some(40), Some(50), Some(60)].map(begins), [false, false, true, true]);
+    }
 }

@@ -2,20 +2,16 @@
 //! The cluster property with a database's newest era (rule D21). It reaches the members that were stopped, drained or offline when
 //! that began, and outlasts a restart of the cluster.
 
-use crate::account::as_root;
+use crate::cib;
 use crate::resource::Resource;
-use agents::native::{Error, Result};
-use ipc::ClientOptions;
-use ipc::blocking::Client;
+use agents::native::Result;
 use merge::state::{AUTHOR_ATTRIBUTE, Author};
-use messages::cib::{self, Command, Reply, option};
-use model::LegacyRc;
+use messages::cib::{Command, option};
 use replication::Era;
 use std::time::Duration;
 use xml::Element;
 
-/// The time that the CIB manager gets to answer a query, and to have all nodes apply a change.
-const READ_TIME: Duration = Duration::from_secs(1);
+/// The time that the CIB manager gets to have all nodes apply a change.
 const WRITE_TIME: Duration = Duration::from_secs(5);
 const SET: &str = "systole-postgresql";
 
@@ -43,9 +39,7 @@ impl Announcement {
     }
 
     pub fn read(&mut self, resource: &Resource) -> Result<()> {
-        let query = Command::new("cib_query", 2, option::SYNC | option::SCOPE_LOCAL).section("crm_config");
-        let options =
-            ask("cib_ro", &query.to_xml(), READ_TIME)?.ok_or_else(|| unanswered("its reply is empty"))?;
+        let options = cib::query("crm_config", 0)?;
         let name = name(resource);
         let pair = options.descendants().find(|it| it.attr("name") == Some(&name));
         *self = pair.and_then(|it| parse(it.attr("value")?)).unwrap_or(Announcement::Absent);
@@ -62,7 +56,7 @@ impl Announcement {
             .section("crm_config")
             .data(Element::new("crm_config").with_child(set));
         // As an agent's state, it stays when the configuration is applied from a file, or a change is undone.
-        ask("cib_rw", &change.to_xml().with_attr(AUTHOR_ATTRIBUTE, Author::Agent.as_str()), WRITE_TIME)?;
+        cib::ask("cib_rw", &change.to_xml().with_attr(AUTHOR_ATTRIBUTE, Author::Agent.as_str()), WRITE_TIME)?;
         *self = Announcement::Made { system, era };
         Ok(())
     }
@@ -77,21 +71,4 @@ fn parse(text: &str) -> Option<Announcement> {
     let era =
         Era { number: number.parse().ok()?, timeline: timeline.parse().ok()?, origin: origin.parse().ok()? };
     Some(Announcement::Made { system: system.parse().ok()?, era })
-}
-
-fn ask(server: &str, request: &Element, limit: Duration) -> Result<Option<Element>> {
-    let mut client =
-        as_root(|| Client::connect(server, &ClientOptions::from_environment())).map_err(unanswered)?;
-    client.request(&cib::register(crate::NAME, 1), Some(READ_TIME)).map_err(unanswered)?;
-    let reply =
-        Reply::from_xml(&client.request(request, Some(limit)).map_err(unanswered)?).map_err(unanswered)?;
-    if reply.rc == LegacyRc::OK {
-        Ok(reply.data)
-    } else {
-        Err(unanswered(format_args!("error {}", reply.rc.value())))
-    }
-}
-
-fn unanswered(reason: impl std::fmt::Display) -> Error {
-    Error::failed(format!("The CIB manager does not read or store the database's era: {reason}"))
 }

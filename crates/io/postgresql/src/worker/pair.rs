@@ -3,12 +3,11 @@
 
 use crate::account::as_root;
 use crate::attributes::Attributes;
+use crate::cib;
 use crate::resource::below_root;
 use crate::server::read_bytes;
 use agents::native::tolerate;
-use ipc::ClientOptions;
-use ipc::blocking::Client;
-use messages::cib::{self, Command, Reply, option};
+use messages::cib::option;
 use model::NodeName;
 use model::witness::{PACT_FILE, RULING_FILE};
 use node_state::Entry;
@@ -17,9 +16,8 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 
-/// The least pause between two questions to the CIB manager, and the time that it gets to answer.
+/// The least pause between two questions to the CIB manager.
 const CIB_INTERVAL: Duration = Duration::from_millis(200);
-const CIB_TIME: Duration = Duration::from_secs(1);
 /// The time that a new session's number has to reach the attribute manager's table.
 const SESSION_TIME: Duration = Duration::from_secs(1);
 
@@ -94,12 +92,8 @@ fn witness() -> Witness {
 
 /// Returns `None` unless the local CIB has quorum, and has `node` as fenced or shut down. A lost node stays expected (rule L1).
 fn is_down(node: &NodeName) -> Option<()> {
-    let mut client = as_root(|| Client::connect("cib_ro", &ClientOptions::from_environment())).ok()?;
-    client.request(&cib::register(crate::NAME, 1), Some(CIB_TIME)).ok()?;
-    let options = option::SYNC | option::SCOPE_LOCAL | option::XPATH | option::MULTIPLE | option::NO_CHILDREN;
-    let query = Command::new("cib_query", 2, options)
-        .section("/cib[@have-quorum='1' or @have-quorum='true']/status/node_state");
-    let found = Reply::from_xml(&client.request(&query.to_xml(), Some(CIB_TIME)).ok()?).ok()?.data?;
+    let path = "/cib[@have-quorum='1' or @have-quorum='true']/status/node_state";
+    let found = cib::query(path, option::XPATH | option::MULTIPLE | option::NO_CHILDREN).ok()?;
     let entry = Entry::read(found.elements().find(|state| node_state::is_named(state, node))?);
     (entry.is_down() && !entry.is_online()).then_some(())
 }

@@ -16,7 +16,7 @@ use crate::stack::Stack;
 use crate::wait;
 use anyhow::{Context, Result, ensure};
 use catalog::Package;
-use harm::Harm;
+use harm::{Harm, SecondCopy};
 use rng::Rng;
 use site::Site;
 use std::collections::BTreeSet;
@@ -81,12 +81,15 @@ struct Comparison {
     is_repeated: bool,
     /// A command has failed only under Systole.
     is_refused: bool,
+    has_socket: bool,
 }
 
 impl Comparison {
     fn is_worse(&self) -> bool {
-        // No step gives a reason for fencing, whatever Pacemaker does.
-        self.ours.exceeds(&self.theirs) || self.ours.is_fenced
+        // Whatever Pacemaker does, no step is a reason for fencing, and no client for a second copy.
+        let is_revived =
+            self.has_socket && self.step == "standby-client" && self.ours.second_copy == SecondCopy::Lasting;
+        self.ours.exceeds(&self.theirs) || self.ours.is_fenced || is_revived
     }
 
     /// Whether the step fails its cell. A ban needs no repetition: it changes how soon the cluster reacts the next time.
@@ -119,7 +122,7 @@ fn take_all(
             if step.name == steps::ADOPT.name {
                 sites.both(|site| site.choose(package))?;
             }
-            let comparison = take(sites, step, is_repeated).context(step.name)?;
+            let comparison = take(sites, package, step, is_repeated).context(step.name)?;
             let is_in_doubt = comparison.is_worse() && !comparison.is_proven_worse();
             sites.systole.note(&comparison.to_string());
             all.push(comparison);
@@ -132,7 +135,7 @@ fn take_all(
     Ok(())
 }
 
-fn take(sites: &mut Twins<Site>, step: &Step, is_repeated: bool) -> Result<Comparison> {
+fn take(sites: &mut Twins<Site>, package: &Package, step: &Step, is_repeated: bool) -> Result<Comparison> {
     let (we_succeed, they_succeed) = sites.both(|site| site.take(step))?;
     let theirs = sites.pacemaker.harm()?;
     let late = wait::retry(LATE_TIMEOUT, Duration::from_secs(1), || {
@@ -141,7 +144,14 @@ fn take(sites: &mut Twins<Site>, step: &Step, is_repeated: bool) -> Result<Compa
         Ok(ours)
     });
     let ours = late.or_else(|_| sites.systole.harm())?;
-    Ok(Comparison { step: step.name, ours, theirs, is_repeated, is_refused: they_succeed && !we_succeed })
+    Ok(Comparison {
+        step: step.name,
+        ours,
+        theirs,
+        is_repeated,
+        is_refused: they_succeed && !we_succeed,
+        has_socket: package.has_socket(),
+    })
 }
 
 fn judge(all: &[Comparison], ended: Result<()>) -> Result<String> {

@@ -4,7 +4,7 @@
 use super::node::{Presence, Process, Word, Worker, name};
 use super::world::{Applied, require};
 use super::{Id, World};
-use replication::{Consent, Goal, Prospect, State};
+use replication::{ArchiveUse, Consent, Goal, Prospect, State};
 
 impl World {
     /// Returns the node that the cluster manager takes for promoted, or is promoting or demoting.
@@ -149,7 +149,7 @@ impl World {
             // The member gives up its vote, and may set its data aside.
             self.ledger.note_damage(id);
         }
-        self.node_mut(id).consent = Some(Consent { position, uses_archive: true });
+        self.node_mut(id).consent = Some(Consent { position, archive: ArchiveUse::Any });
         Some(())
     }
 }

@@ -101,8 +101,8 @@ pub(super) struct Postgres {
     pub is_mute: bool,
     /// It has exited because of its configured settings.
     pub has_refused_settings: bool,
-    /// The start of a trial commit, or its end if it has committed.
-    pub trial: Option<(Instant, bool)>,
+    /// The start of a trial commit with the record that it waits for, or else its end.
+    pub trial: Option<(Instant, Option<Lsn>)>,
 }
 
 impl Postgres {

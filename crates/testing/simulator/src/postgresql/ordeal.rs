@@ -76,8 +76,10 @@ impl Run {
                 Action::Crash(victim),
             ]));
         }
-        // One more commit is in flight.
-        self.apply(Action::Write(primary));
+        if rng.one_in(2) {
+            // One more commit is in flight.
+            self.apply(Action::Write(primary));
+        }
         if self.world.node(primary).has(Sickness::CardFails) && rng.one_in(2) {
             // A rule on the clients' router demotes it, at any point of its own judgement.
             (0..rng.below(8)).for_each(|_| _ = self.round(false, rng));

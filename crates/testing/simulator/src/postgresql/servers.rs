@@ -159,6 +159,8 @@ impl World {
     }
 
     pub(super) fn notice(&mut self, id: Id) -> Applied {
+        // Without a packet from the other end, a sender stays for a minute.
+        require(!self.node(id).has(Sickness::CardFails) || !self.is_idle(id))?;
         let mut senders = self.node(id).writer()?.senders.clone();
         senders.retain(|&standby, _| {
             self.source_of(standby) == Some(id)
@@ -169,6 +171,10 @@ impl World {
         Some(())
     }
 
+    fn is_idle(&self, id: Id) -> bool {
+        self.confirmed(id).is_some_and(|(lsn, _)| lsn == self.node(id).end().lsn)
+    }
+
     pub(super) fn expire(&mut self, id: Id) -> Applied {
         require(!self.node(id).writer()?.is_overdue)?;
         self.writer_mut(id)?.is_overdue = true;
@@ -176,7 +182,7 @@ impl World {
     }
 
     /// Returns the end of the commits that wait for no standby any more, and the nodes that may have counted for that.
-    fn confirmed(&self, id: Id) -> Option<(Lsn, Vec<Id>)> {
+    pub(super) fn confirmed(&self, id: Id) -> Option<(Lsn, Vec<Id>)> {
         let node = self.node(id);
         let (writer, end) = (node.writer()?, node.end().lsn);
         let Some(quorum) = node.server.settings.quorum.as_ref().filter(|_| writer.waits) else {
@@ -186,10 +192,6 @@ impl World {
         let mut flushed: Vec<Lsn> = named.map(|(_, flushed)| flushed.min(end)).chain([end]).collect();
         flushed.sort_unstable_by(|a, b| b.cmp(a));
         Some((*flushed.get(quorum.needed)?, quorum.standbys.iter().map(id_of).chain([id]).collect()))
-    }
-
-    pub(super) fn is_confirmed(&self, id: Id) -> bool {
-        self.confirmed(id).is_some_and(|(lsn, _)| lsn == self.node(id).end().lsn)
     }
 
     /// Every record counts as a commit.

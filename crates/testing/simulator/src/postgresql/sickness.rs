@@ -119,19 +119,19 @@ impl World {
     /// Publishes the real judgement of a round. The worker's second thread does that with the last one, while the loop is held up.
     pub(super) fn assess(&mut self, id: Id, round: &Round) {
         let now = self.now();
-        let can_commit = !self.hangs(id) && self.is_confirmed(id);
-        let trial = &mut self.node_mut(id).server.trial;
-        *trial = trial.map(
-            |(at, has_committed)| {
-                if can_commit && !has_committed { (now, true) } else { (at, has_committed) }
-            },
-        );
+        let confirmed = self.confirmed(id).filter(|_| !self.hangs(id)).map(|(lsn, _)| lsn);
+        if let Some((_, Some(lsn))) = self.node(id).server.trial
+            && Some(lsn) <= confirmed
+        {
+            self.node_mut(id).server.trial = Some((now, None));
+        }
         let (signs, peers) = (self.signs(id), self.node(id).reports());
         let node = self.node_mut(id);
         let assessment = node.worker.health.assess(now, name(id), round, &signs, &peers);
         (node.report, node.score) = (Some(Arc::new(assessment.report)), assessment.score.value());
         if assessment.begins_trial && node.writer().is_some() {
-            node.server.trial = Some((now, false));
+            self.write(id);
+            self.node_mut(id).server.trial = Some((now, Some(self.node(id).end().lsn)));
         }
         if let Some(partner) = assessment.summons {
             self.node_mut(id_of(&partner)).is_probe_due = true;
@@ -157,8 +157,8 @@ impl World {
             ],
             trial: match node.server.trial {
                 None => Trial::Inconclusive,
-                Some((at, true)) => Trial::Committed(now.since(at)),
-                Some((at, false)) => Trial::Committing(now.since(at)),
+                Some((at, None)) => Trial::Committed(now.since(at)),
+                Some((at, Some(_))) => Trial::Committing(now.since(at)),
             },
             links: Links { lacks_carrier: node.has(Sickness::CardFails), ..Links::default() },
             mandate: node.mandate,

@@ -48,8 +48,9 @@ ExecStart=/bin/sh -c "echo 8 > /proc/fs/nfsd/threads"\nExecStop=/bin/rm -f /proc
 
 units() { dpkg --listfiles $debs | sed -En 's,^(/usr)?/lib/systemd/system/([^/]+\.(service|socket|timer|path|target))$,\2,p'; }
 
-# The units that the packages have enabled at their installation.
+# The units that the packages have enabled at their installation. OpenSSH leaves its socket to the administrator.
 enabled_units() {
+    [ $name != ssh-socket ] || { echo ssh.socket; return; }
     for one in $(units); do
         set -- /var/lib/systemd/deb-systemd-helper-enabled/*.wants/$one
         [ ! -e "$1" ] || echo $one
