@@ -41,8 +41,8 @@ pub struct Data {
     /// Whether `pg_rewind` would read its timeline correctly.
     pub can_rewind: bool,
     pub recovery: Option<Recovery>,
-    /// Whether it is a base backup that has never run.
-    pub is_backup: bool,
+    /// The first checkpoint of a base backup that has never run.
+    pub backup: Option<Position>,
 }
 
 /// The administrator's acceptance of a forced promotion (rule D12).
@@ -389,7 +389,7 @@ pub(crate) mod tests {
                 checkpointed: timeline,
                 can_rewind: true,
                 recovery: None,
-                is_backup: false,
+                backup: None,
             }),
             server: Server::Standby(standby),
             job: None,

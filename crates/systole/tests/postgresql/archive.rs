@@ -390,3 +390,22 @@ fn a_forced_promotion_replays_the_archive_and_takes_a_later_timeline() {
         });
     }
 }
+
+#[test]
+fn a_forced_promotion_is_repeated_after_the_archive_was_away() {
+    Archive::test(|database, archive| {
+        let (last, _) = lose_all_but_one(database, archive, true)?;
+        let folder = archive.folder.display();
+        database.set("restore_command", &format!("test ! -e {folder}/away && cp {folder}/%f %p"))?;
+        database.set(
+            "copy_command",
+            &format!("cp -aT {} %p && rm %p/pg_wal/0* && touch {folder}/away", archive.backup().display()),
+        )?;
+        database.tool("crm_resource", &["--wait"])?;
+        let command = format!("promote db-clone {last} --accept-loss --yes");
+        database.expect(&command, 1, "cannot replay the archive")?;
+        archive.set("away", false)?;
+        database.until("the promotion", || database.systole(&command).is_ok_and(|(code, _)| code == 0))?;
+        database.until_says(last, "SELECT string_agg(n::text, ' ' ORDER BY n) FROM t", "1 2")
+    });
+}

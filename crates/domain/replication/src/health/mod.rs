@@ -29,6 +29,8 @@ const SILENCE_TIME: Duration = Duration::from_secs(15);
 const HANG_TIME: Duration = Duration::from_secs(45);
 /// A disk that needs longer for a write is no better than the primary's. It is also the pause between two trial commits.
 const PROMPT_TIME: Duration = Duration::from_secs(2);
+/// A witness that was lost earlier than this says nothing of a present fault.
+const RECENT_TIME: Duration = Duration::from_secs(20);
 /// The time for which a member leaves the promotion to others after its own has failed.
 const FAILURE_PAUSE: Duration = Duration::from_secs(10);
 /// The time in which the other member of a pair would have been started too, and (below) the pause between two summonses.
@@ -43,6 +45,7 @@ pub struct Health {
     failing_disk: Lasting,
     stopped: Lasting,
     unready: Lasting,
+    witness_loss: Lasting,
     absence: Lasting,
     summoned_at: Option<Instant>,
     awaits_router: bool,
@@ -96,11 +99,13 @@ impl Health {
         report.reaches.take_if(|_| !is_ready);
 
         self.awaits_router = signs.links.router == Router::Unasked;
+        let is_recent = self.witness_loss.holds(now, signs.links.lacks_witness) < Some(RECENT_TIME);
+        let links = Links { lacks_witness: signs.links.lacks_witness && is_recent, ..signs.links };
         // A waiver is for good, so a slow moment must not cause one.
         let is_sound = report.ailment.is_none() && self.unready.holds(now, !is_ready) < Some(FAULT_TIME);
         let compares_links = if is_primary { self.is_stalled(now) } else { is_sound };
         let is_pair = report.partner(node).is_some() && !flaw::has(Flaw::PgIgnoresLinks);
-        report.lost_links = (is_pair && compares_links).then(|| signs.links.lost());
+        report.lost_links = (is_pair && compares_links).then(|| links.lost());
         let summons = self.summons(now, node, round, &mut report);
 
         let is_standby = round.goal.is_none_or(|goal| goal == Goal::Standby);

@@ -138,3 +138,27 @@ fn standbys_hold_commits_up_only_if_those_wait_for_them() {
     };
     assert_eq!([false, true].map(with_paused_replay), [unconfirmed, None]);
 }
+
+#[test]
+fn only_a_recent_loss_of_the_witness_counts_and_a_slow_moment_changes_nothing() {
+    let view = crate::pair::tests::paired();
+    let round = Round::of(&view, crate::Member::default().decide(&view).report, false, None);
+    let signs = Signs {
+        disks: vec![DiskTest { last: Some(Ok(Duration::ZERO)), ..DiskTest::default() }],
+        links: Links { lacks_witness: true, ..Links::default() },
+        ..Signs::default()
+    };
+    let mut health = Health::default();
+    let lost = [
+        (0, &round),
+        (30, &round),
+        (31, &round.outdated()),
+        (37, &round.outdated()),
+        (38, &round.outdated()),
+    ]
+    .map(|(second, round)| {
+        let now = Instant::since_origin(Duration::from_secs(second));
+        health.assess(now, &view.node, round, &signs, &view.peers).report.lost_links
+    });
+    assert_eq!(lost, [Some(1), Some(0), Some(0), Some(0), None]);
+}

@@ -80,7 +80,7 @@ impl Member {
             |stamp: Stamp| stamp.system() == leader.system && stamp.era() != leader.members.era;
         if record.is_none()
             && view.stamp.is_some_and(is_of_other_era)
-            && view.data.as_ref().is_some_and(|data| !data.is_backup)
+            && view.data.as_ref().is_some_and(|data| data.backup.is_none())
         {
             return copy(view, &leader, Need::ForcedPromotion);
         }
@@ -278,7 +278,7 @@ fn copy(view: &View, leader: &Leader<'_>, need: Need) -> Course {
 
 /// Whether the archive may spare the member a copy. A restored backup has none of its WAL yet.
 fn may_fetch(view: &View, need: Need) -> bool {
-    let is_backup = view.data.as_ref().is_some_and(|data| data.is_backup)
+    let is_backup = view.data.as_ref().is_some_and(|data| data.backup.is_some())
         && view.record.as_ref().is_none_or(|record| record.condition != Condition::Unusable);
     view.archive.is_configured
         && !view.archive.is_exhausted

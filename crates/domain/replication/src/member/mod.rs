@@ -255,7 +255,7 @@ impl Member {
             return (State::Blocked(Obstacle::OtherDatabase), None);
         }
         if record.condition == Condition::Unusable || data.log.is_none() {
-            return (State::Empty, None);
+            return (State::Empty, salvage::first_wal(view, record));
         }
         self.elect(view, record)
     }

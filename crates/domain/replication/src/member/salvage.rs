@@ -89,6 +89,13 @@ pub(super) fn is_stuck(view: &View) -> bool {
         && !campaign::can_win(view, record, log)
 }
 
+/// Returns the step that lets a backup start, after the salvage that has restored it was interrupted. The administrator can then repeat that.
+pub(super) fn first_wal(view: &View, record: &Record) -> Option<Step> {
+    let end = view.data.as_ref()?.backup?;
+    (view.archive.is_configured && record.condition == Condition::CatchingUp)
+        .then(|| Step::Fetch(Log { end, forks: Vec::new() }, end.lsn))
+}
+
 fn restore(view: &View) -> Option<Step> {
     match &view.job {
         Some(Job::Copied(_)) if view.server == Server::Stopped => Some(Step::Replace),
@@ -106,7 +113,7 @@ fn replay(view: &View, record: &Record, goal: &Log) -> Option<Step> {
         return Some(step);
     }
     // The last record of the last segment may go on in one that the archive lacks.
-    if view.archive.fetched.max(log.end.lsn) < goal.end.lsn {
+    if view.archive.fetched.max(log.end.lsn) < goal.end.lsn || log.end.timeline < goal.end.timeline {
         return Some(fetch);
     }
     let since = record.archived.map_or(goal.end.lsn, |known| known.since);

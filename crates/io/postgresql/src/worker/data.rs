@@ -72,7 +72,7 @@ impl<'r> Folder<'r> {
                 checkpointed: 0,
                 can_rewind: false,
                 recovery: None,
-                is_backup: false,
+                backup: None,
             };
             return Reading::Done((!kept::is_empty(pgdata)).then_some(unknown));
         };
@@ -99,8 +99,8 @@ impl<'r> Folder<'r> {
         let is_on_own_timeline = self.log.as_ref().is_some_and(|log| log.end.timeline == checkpointed);
         let can_rewind = is_on_own_timeline || self.resource.version() >= Some(REWINDS_AFTER_ANY_SWITCH);
         // A base backup that has never run has no timeline of its own either.
-        let is_backup = backup_checkpoint(pgdata).is_some();
-        let is_standby = server::is_standby(self.resource) || is_backup;
+        let backup = backup_checkpoint(pgdata);
+        let is_standby = server::is_standby(self.resource) || backup.is_some();
         // The agent's own server has no target.
         let is_foreign = match seen.server {
             Server::Stopped => true,
@@ -115,7 +115,7 @@ impl<'r> Folder<'r> {
             is_standby,
             checkpointed,
             can_rewind,
-            is_backup,
+            backup,
         }))
     }
 

@@ -25,6 +25,8 @@ const INCOMING: &str = "pg_wal/pgsql_tmp.fetched";
 const COMMAND_TIME: Duration = Duration::from_secs(300);
 const ATTEMPTS_MAX: u32 = 3;
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// The time after which a member that has no other way tries again.
+const EXHAUSTION_TIME: Duration = Duration::from_secs(5);
 
 struct Request {
     child: Child,
@@ -53,6 +55,9 @@ impl Fetch {
 
     /// Requests the next file of a history, whose WAL the member needs up to `until`.
     pub fn run(&mut self, remote: &Remote<'_>, view: &View, history: &Log, until: Lsn) -> Result<()> {
+        if self.failure.as_ref().is_some_and(|(at, _)| at.elapsed() > EXHAUSTION_TIME) {
+            (self.failures, self.failure) = (0, None);
+        }
         if let Some((_, error)) = self.failure.as_ref().filter(|_| self.is_exhausted()) {
             return Err(Error::failed(format!("Could not get WAL from the archive: {error}")));
         }

@@ -239,7 +239,7 @@ impl Upkeep {
     }
 
     fn write_settings(&mut self, remote: &Remote<'_>) -> Result<()> {
-        let awaited = Some(&self.ahead_of_subscribers).filter(|_| !self.has_own_standby_slots);
+        let awaited = (!self.has_own_standby_slots).then_some(&self.ahead_of_subscribers);
         self.configuration.write_settings(remote, &self.outside.0, awaited)
     }
 }

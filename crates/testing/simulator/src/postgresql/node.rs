@@ -285,7 +285,7 @@ impl Node {
             checkpointed,
             can_rewind,
             recovery: is_in_recovery.then_some(replication::Recovery::Targeted),
-            is_backup: false,
+            backup: None,
         })
     }
 

@@ -4,7 +4,7 @@
 use super::ledger::Check;
 use super::node::{Presence, Process, id as id_of, name};
 use super::{Action, Id, Run, World};
-use replication::{Condition, Goal, Obstacle, Proof, Stage, State, Step};
+use replication::{ArchiveUse, Condition, Consent, Goal, Obstacle, Proof, Stage, State, Step};
 use rng::Rng;
 use std::collections::BTreeSet;
 
@@ -58,6 +58,13 @@ impl Run {
         if lacks_votes {
             let Some(best) = self.world.best_survivor() else { return true };
             self.apply(Action::AcceptLoss(best));
+            if self.settle(rng) || !self.world.node(best).worker.archive.is_exhausted {
+                return self.world.is_whole();
+            }
+            // The archive has another history under a number of the member's own. The command fails, and names the option.
+            let node = self.world.node_mut(best);
+            (node.consent, node.owed) =
+                (Some(Consent { position: node.end(), archive: ArchiveUse::Ignored }), Default::default());
         }
         self.settle(rng)
     }
