@@ -4,7 +4,7 @@
 use crate::{Archived, Log, Lsn, Position, Timeline, View};
 use serde::{Deserialize, Serialize};
 
-/// The numbers without a history file that end the search. An archiver may have been interrupted between two.
+/// The missing history files or segments in a row that end the search. An archiver may have been interrupted, or a request have failed.
 const GAP_MAX: Timeline = 3;
 /// Limits the work for a `restore_command` that succeeds for every name.
 const TIMELINES_MAX: Timeline = 1000;
@@ -102,10 +102,21 @@ impl Survey {
     }
 }
 
-/// Returns the end of a timeline's last segment, if the archive has the one with `from`. The steps double, and then halve.
+/// Returns the end of a timeline's last segment, if the archive has any from `from` on. A failed request must not hide the later ones.
 fn extent(shelf: &mut impl Shelf, timeline: Timeline, from: Lsn) -> Option<Lsn> {
-    let mut last =
-        Some(from.0 / shelf.segment_bytes()).filter(|&first| shelf.has_segment(timeline, first))?;
+    let (mut next, mut end) = (from.0 / shelf.segment_bytes(), None);
+    while let Some(first) = (next..=next + u64::from(GAP_MAX)).find(|&it| shelf.has_segment(timeline, it)) {
+        next = last_in_a_row(shelf, timeline, first) + 1;
+        end = Some(Lsn(next.saturating_mul(shelf.segment_bytes())));
+        if next >= SEGMENTS_MAX {
+            break;
+        }
+    }
+    end
+}
+
+/// Returns a segment from `last` on whose successor is missing. The steps double, and then halve.
+fn last_in_a_row(shelf: &mut impl Shelf, timeline: Timeline, mut last: u64) -> u64 {
     let mut step = 1;
     while step < SEGMENTS_MAX && shelf.has_segment(timeline, last + step) {
         (last, step) = (last + step, 2 * step);
@@ -116,10 +127,10 @@ fn extent(shelf: &mut impl Shelf, timeline: Timeline, from: Lsn) -> Option<Lsn> 
             last += step;
         }
     }
-    Some(Lsn((last + 1).saturating_mul(shelf.segment_bytes())))
+    last
 }
 
-/// What a forced promotion of a member would get from the archive, for the administrator's decision.
+/// The WAL that a forced promotion would get from the archive. `systole promote` prints it before it asks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Prospect {
@@ -208,6 +219,27 @@ mod tests {
         assert_eq!(prospect(&archive, true), (6, known(Some((3, 123_450)), false, None)));
         assert_eq!(prospect(&archive[..1], true), (0, known(Some((1, 40)), false, None)));
         assert_eq!(prospect(&[], true), (0, Prospect::Unreadable));
+    }
+
+    #[test]
+    fn a_segment_that_cannot_be_fetched_does_not_hide_the_later_ones() {
+        struct Lacking(u64);
+        impl Shelf for Lacking {
+            fn segment_bytes(&self) -> u64 {
+                10
+            }
+
+            fn history(&mut self, _: Timeline) -> Option<Vec<Fork>> {
+                None
+            }
+
+            fn has_segment(&mut self, _: Timeline, number: u64) -> bool {
+                number < 40 && number != self.0
+            }
+        }
+        for missing in 2..39 {
+            assert_eq!(extent(&mut Lacking(missing), 1, Lsn(25)), Some(Lsn(400)), "without {missing}");
+        }
     }
 
     #[test]

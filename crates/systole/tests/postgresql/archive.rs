@@ -350,10 +350,15 @@ fn lose_all_but_one(
     archive.write(first, 1)?;
     database.all_have("1")?;
     if diverges {
-        standbys(first).into_iter().try_for_each(|standby| database.stall(first, standby))?;
+        standbys(first).into_iter().try_for_each(|standby| database.set_standby(standby, true))?;
+        archive.set("fails", true)?;
         database.sql(first, "SET synchronous_commit = local; INSERT INTO t VALUES (9)")?;
     }
     database.set_standby(first, true)?;
+    if diverges {
+        archive.set("fails", false)?;
+        standbys(first).into_iter().try_for_each(|standby| database.set_standby(standby, false))?;
+    }
     let second = database.successor(first)?;
     let segment = archive.write(second, 2)?;
     archive.until_it_has(&segment)?;

@@ -61,10 +61,9 @@ fn search_for(flaw: Flaw) -> Option<&'static str> {
         StartsUnadmitted | WitnessTrustsDisk | WitnessContestForOne | WitnessNeverSlow
         | LeaseWithoutClaim => "--aimed",
         PgAloneUnproven | PgSurvivorUnproven | PgForgetsEra | PgIgnoresArchive | PgIgnoresLinks
-        | PgWaitsForStopped | PgNeverTries | PgNeedsConnection | PgNeverFallsBack | PgGrowsUnproven => {
-            "--postgresql"
-        }
-        FencingGivesUp
+        | PgWaitsForStopped | PgNeverTries | PgNeedsConnection | PgNeverFallsBack => "--postgresql",
+        PgGrowsUnproven
+        | FencingGivesUp
         | StopFollowsEdit
         | ProbeFollowsEdit
         | NoPauses

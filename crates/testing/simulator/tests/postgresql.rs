@@ -70,6 +70,48 @@ fn after_a_blackout_a_lone_member_starts_only_with_a_witness_and_the_newest_data
     }
 }
 
+/// A single member gets two others, and its checkpointer reads that at once or never. Until then it acknowledges commits that they lack.
+/// Returns the checks that fail if it is lost after any number of turns, and whether the others have ever elected a primary.
+fn lose_a_growing_member() -> (Vec<&'static str>, bool) {
+    let turn = |run: &mut Run, ids: &[Id]| {
+        let own = [Action::EndJob, Action::Advance, Action::Receive, Action::Receive, Action::Promote];
+        for &id in ids {
+            let own = own.into_iter().chain([Action::Decide, Action::Perform]).map(|action| action(id));
+            for action in (0..3).map(|from| Action::Deliver(from, id)).chain(own) {
+                run.apply(action);
+            }
+        }
+    };
+    let (mut failed, mut has_elected) = (Vec::new(), false);
+    for (turns, reloads) in (0..40).flat_map(|turns| [(turns, false), (turns, true)]) {
+        let mut run = Run::new(World::new(Setup { members: 1, ..Setup::of(3) }));
+        run.apply(Action::Recover(0));
+        run.apply(Action::Want(0b111));
+        for _ in 0..turns {
+            turn(&mut run, &[1, 2, 0]);
+            if reloads {
+                run.apply(Action::Reload(0));
+            }
+            run.apply(Action::Write(0));
+        }
+        run.apply(Action::PowerOff(0));
+        (0..30).for_each(|_| turn(&mut run, &[1, 2]));
+        has_elected |= run.world.promoted().is_some_and(|id| id != 0);
+        failed.extend(run.world.violation().map(|found| found.check));
+    }
+    (failed, has_elected)
+}
+
+#[test]
+fn new_members_elect_a_primary_only_with_all_commits_of_the_first() {
+    assert_eq!(lose_a_growing_member(), (vec![], true));
+    #[cfg(feature = "flaws")]
+    crate::with_mutants(|| {
+        model::flaw::put_back(Some(model::Flaw::PgGrowsUnproven));
+        assert_eq!(lose_a_growing_member().0.first(), Some(&"commits survive"));
+    });
+}
+
 /// The third member misses a commit, and the second confirms it on a disk that it then no longer has.
 #[test]
 fn a_member_that_returns_on_its_former_volume_elects_nobody() {
@@ -123,7 +165,6 @@ fn seeds_catch_every_mutant() {
         ("commits survive", Flaw::PgMembersChangeAtOnce),
         ("commits survive", Flaw::PgAloneUnproven),
         ("commits survive", Flaw::PgSurvivorUnproven),
-        ("commits survive", Flaw::PgGrowsUnproven),
         ("no replaced history", Flaw::PgForgetsEra),
         ("the archive counts", Flaw::PgIgnoresArchive),
         ("commits go on", Flaw::PgIgnoresLinks),

@@ -70,8 +70,19 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let (Some(resource), Some(node)) = (&options.resource, &options.node) else {
         return Err(Failure::usage("a resource and a node are needed"));
     };
-    let (cluster, database) = read(resource)?;
-    let (node, root) = (&node_name(&cluster, node)?, &database.root);
+    let (mut cluster, mut database) = read(resource)?;
+    let node = &node_name(&cluster, node)?;
+    let name = Attribute::AcceptLoss.name(&database.primitive);
+    if options.accept_loss && !options.consent.dry_run && is_replaying(&database, node) {
+        out.info(format_args!("Withdrawing the consent with which {node} is replaying the archive."))?;
+        send(node, Update::unset(&name))?;
+        let since = Instant::now();
+        while is_replaying(&database, node) && since.elapsed() < PATIENCE {
+            std::thread::sleep(POLL_INTERVAL);
+            (cluster, database) = read(resource)?;
+        }
+    }
+    let root = &database.root;
     let (position, reason) = check(&database, &Placement::of(&cluster, root), node)?;
     if !options.accept_loss {
         return Err(refusal(format_args!(
@@ -90,7 +101,6 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if !options.consent.yes {
         confirm(&format!("the commits of {root} that {node} then lacks will be lost"), out)?;
     }
-    let name = Attribute::AcceptLoss.name(&database.primitive);
     let archive = match prospect {
         _ if options.ignore_archive && prospect.is_some() => ArchiveUse::Ignored,
         Some(Prospect::Known { gain: Some(end), .. }) => ArchiveUse::UpTo(end),
@@ -102,6 +112,11 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     promoted.and(send(node, Update::unset(&name)))?;
     out.info(format_args!("{root} is promoted on {node}. {}", until_joined(&database)))?;
     Ok(ExitCode::OK)
+}
+
+/// Whether the node acts on the consent of an earlier command, which may have been interrupted.
+fn is_replaying(database: &Database, node: &NodeName) -> bool {
+    database.reports.get(node).is_some_and(|it| it.state == State::Recovering && it.prospect.is_some())
 }
 
 /// Returns the node's position, and the reason why it is not elected.

@@ -15,11 +15,11 @@ pub(super) struct Archive {
     histories: BTreeMap<Timeline, Wal>,
     /// Those that a recovery with a target has begun.
     restored: BTreeSet<Timeline>,
-    /// It is from before the first election.
+    /// A base backup from before the first election.
     pub backup: Folder,
 }
 
-/// What a forced promotion has to respect.
+/// The archive's WAL and last timeline, which a forced promotion has to respect.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Owed {
     last_timeline: Timeline,

@@ -35,7 +35,7 @@ pub(super) struct Folder {
     pub checkpointed: Timeline,
     /// A rewind has begun to overwrite it, which the agent cannot see.
     pub is_damaged: bool,
-    /// It is a restored backup that has yet to reach its target.
+    /// Whether the folder is a restored backup that has yet to reach its target.
     pub is_in_recovery: bool,
 }
 
@@ -99,7 +99,7 @@ pub(super) struct Postgres {
     pub is_foreign: bool,
     pub is_stopping: bool,
     pub is_mute: bool,
-    /// It has exited because of its configured settings.
+    /// Whether the server has exited because of its configured settings.
     pub has_refused_settings: bool,
     /// The start of a trial commit with the record that it waits for, or else its end.
     pub trial: Option<(Instant, Option<Lsn>)>,

@@ -37,6 +37,10 @@ prepare() {
     haproxy) grep -q :8080 /etc/haproxy/haproxy.cfg || printf 'frontend site\n bind :8080\n http-request return\n' >> /etc/haproxy/haproxy.cfg ;;
     nfs) # A container has no NFS server in its kernel. The agent, the units' dependencies, rpcbind and statd are real.
         rm -f /etc/init.d/nfs-kernel-server # Only without it does the agent start units.
+        # At a reload, the generator would refuse the tmpfs below, and its units would be gone.
+        /usr/lib/systemd/system-generators/rpc-pipefs-generator /etc/systemd/system /tmp /tmp
+        mkdir -p /etc/systemd/system-generators
+        ln -sf /dev/null /etc/systemd/system-generators/rpc-pipefs-generator
         for mount in proc-fs-nfsd var-lib-nfs-rpc_pipefs run-rpc_pipefs; do drop_in $mount.mount '[Mount]\nWhat=tmpfs\nType=tmpfs'; done
         for helper in nfs-idmapd:rpc.idmapd nfs-mountd:rpc.mountd nfsdcld:nfsdcld; do
             drop_in ${helper%:*}.service "[Service]\nType=simple\nExecStart=\nExecStart=@/bin/sleep ${helper#*:} infinity"
