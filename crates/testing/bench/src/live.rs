@@ -146,7 +146,7 @@ mod tests {
 
     #[test]
     fn options_select_parts_stacks_and_rows() {
-        assert_eq!(selected("").unwrap().len(), 39);
+        assert_eq!(selected("").unwrap().len(), 40);
         assert_eq!(selected("--only crowd").unwrap(), ["crowd/systole", "crowd/debian"]);
         assert_eq!(
             selected("--row tuned --only crowd --stack debian").unwrap(),

@@ -12,7 +12,6 @@ use crate::plan::actions::orderings::Side;
 use crate::{
     ActionId, Discovery, FenceReason, LOOKOUT_META, MetaKey, NodeId, NodeKind, ResourceId, Task, Variant,
 };
-use graph::QUEUED_META;
 use model::Role;
 use model::status::UNPROBED_META;
 use model::unit::{END_COPY_ACTION, SECOND_COPIES_ATTRIBUTE};
@@ -73,13 +72,6 @@ impl Prober<'_> {
         for id in reported.split(' ').filter_map(|name| cluster.resource_named(name)) {
             let stop = self.resolver().resolve_operation(id, Some(node), &Task::Stop, 0, false);
             let Some(timeout) = stop.meta.get(MetaKey::Timeout.name()) else { continue };
-            // An earlier plan may have begun the end of the copy. An action behind that must not count as lost.
-            for action in self.actions.resource(id).actions.clone() {
-                let action = &mut self.actions[action];
-                if action.node == Some(node) && action.meta(QUEUED_META).is_none() {
-                    action.meta.insert(QUEUED_META, timeout.clone());
-                }
-            }
             let state = self.status.resource(id);
             // Otherwise a probe is due, or has found the copy, or a start will take it over.
             let is_unwanted = state.known_on.contains(&node)
