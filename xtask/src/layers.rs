@@ -81,7 +81,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "operations",
         "model xml cib merge messages scheduler advice diagnostics cib-client output status reports \
-         node-state ipc",
+         node-state ipc replication",
     ),
     (
         "tools",
@@ -98,11 +98,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "advice agents cib cib-client compat diagnostics merge messages model node-state operations \
          output reports scheduler xml",
     ),
-    (
-        "maintenance",
-        "advice cib cib-client diagnostics messages model operations output replication reports scheduler \
-         xml",
-    ),
+    ("maintenance", "cib-client diagnostics model operations output reports scheduler"),
     (
         "migrate",
         "advice agents archive cib cib-client compat corosync-conf diagnostics graph model node-state output \
@@ -112,7 +108,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("top", "advice model status watch xml"),
     (
         "lifecycle",
-        "ipc advice cib-client cluster compat corosync-conf diagnostics model output runtime scheduler xml",
+        "agents ipc advice cib-client cluster compat corosync-conf diagnostics model output runtime scheduler xml",
     ),
     (
         "tune",

@@ -80,8 +80,8 @@ fn command_of(name: &OsString) -> Option<Command> {
                 .after_help(format!("Programs:\n\n{}", crate::overview())),
         );
     }
-    let program: &Program =
-        programs::ALL.iter().find(|program| program.page == name || program.name == name)?;
+    let program =
+        programs::find(name).or_else(|| programs::ALL.iter().find(|program| program.page == name))?;
     program.command.map(|command| command().name(program.page))
 }
 
@@ -102,9 +102,9 @@ fn all_commands() -> Command {
         }
     };
     let inner = programs::INNER.iter().map(|(name, _, about)| (*name, *about)).map(inner);
-    Command::new(ALL)
-        .disable_help_subcommand(true)
-        .subcommands(programs::ALL.iter().map(program).chain(inner))
+    // Only the executor runs the agents.
+    let typed = programs::ALL.iter().filter(|program| program.place != Some(programs::OCF));
+    Command::new(ALL).disable_help_subcommand(true).subcommands(typed.map(program).chain(inner))
 }
 
 fn unknown(name: &OsString) -> ExitCode {

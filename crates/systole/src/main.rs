@@ -27,7 +27,7 @@ fn main() {
 
 fn dispatch(mut arguments: Vec<OsString>) -> ExitCode {
     let called_as = arguments.first().and_then(|path| Path::new(path).file_name()).and_then(OsStr::to_str);
-    if let Some(program) = called_as.and_then(programs::find) {
+    if let Some(program) = called_as.and_then(programs::installed) {
         return (program.main)(arguments);
     }
     // `argv[0]` is not a program name, so dispatch on the first argument.
@@ -38,8 +38,14 @@ fn dispatch(mut arguments: Vec<OsString>) -> ExitCode {
         return refuse(&usage());
     };
     match name {
+        "help" if let Some(program) = arguments.get(1).and_then(|name| programs::find(name.to_str()?)) => {
+            (program.main)(vec![program.name.into(), "--help".into()])
+        }
         "-h" | "--help" | "help" => documents::print(usage().as_bytes()),
-        "-V" | "--version" => {
+        "--help-all" => {
+            documents::print(fold::hanging(&overview(), terminal::columns(), |_| false).as_bytes())
+        }
+        "-V" | "--version" | "version" => {
             documents::print(concat!("systole ", env!("CARGO_PKG_VERSION"), "\n").as_bytes())
         }
         "names" => {
@@ -65,12 +71,30 @@ fn refuse(text: &str) -> ExitCode {
 fn unknown(name: &str) -> String {
     let inner = programs::INNER.iter().map(|(name, ..)| *name);
     let known: Vec<&str> = programs::ALL.iter().map(|program| program.name).chain(inner).collect();
-    let meant = names::suggestion(name, &known).map(|meant| format!(": {meant}")).unwrap_or_default();
-    format!("systole: unknown program '{name}'{meant}\n(run 'systole --help' for a list)\n")
+    // A subcommand that is typed alone is no misspelling.
+    let has_it = |program: &&Program| {
+        let command = program.command.filter(|_| program.place.is_none()).map(|command| command());
+        let words = command.iter().flat_map(clap::Command::get_positionals);
+        words.flat_map(clap::Arg::get_possible_values).any(|word| word.get_name() == name)
+    };
+    let owners = Vec::from_iter(programs::ALL.iter().filter(has_it).map(|it| format!("{} {name}", it.name)));
+    let meant = match owners.is_empty() {
+        true => names::suggestion(name, &known).map(|meant| format!(": {meant}")).unwrap_or_default(),
+        false => format!(": did you mean {}?", owners.join(", or ")),
+    };
+    let everyday = Vec::from_iter(programs::EVERYDAY.iter().flat_map(|(_, names)| names.iter().copied()));
+    let list = format!("(the usual ones: {}; 'systole --help-all' lists all)", everyday.join(", "));
+    format!("systole: unknown command '{name}'{meant}\n{}\n", terminal::fit_error(list))
 }
 
 fn usage() -> String {
-    let text = format!("Usage: systole NAME [ARGUMENT]...\n       systole --version\n\n{}", overview());
+    let mut text = String::from("Usage: systole COMMAND [ARGUMENT]...\n");
+    for (task, names) in programs::EVERYDAY {
+        text += &format!("{task}:\n");
+        let commands = names.iter().filter_map(|name| programs::find(name));
+        text.extend(commands.map(|it| format!("  {:<12}  {}\n", it.name, it.about)));
+    }
+    text += "Each has --help. 'systole --help-all' lists all others, such as web and demo.\n";
     fold::hanging(&text, terminal::columns(), |_| false)
 }
 

@@ -76,7 +76,7 @@ pub const ALL: &[Program] = &[
     agent(address::NAME, "a floating IP address, with the parameters of IPaddr2", address::main),
     agent(postgresql::NAME, "PostgreSQL with quorum commit", postgresql::main),
     agent(inspect::NAME, "checks a node for a drill", inspect::main),
-    inner("status", "say whether the cluster is healthy, for monitoring", advisor::verdict::main)
+    inner("status", "say whether the cluster is healthy, and what runs where", advisor::verdict::main)
         .documented(advisor::verdict::command)
         .with_page("systole-status"),
     inner("notify", "tell people when that changes, by webhook or mail", advisor::notify::main)
@@ -106,23 +106,39 @@ pub const ALL: &[Program] = &[
     inner("move", "move a resource, and leave no constraint behind", maintenance::relocate::main)
         .documented(maintenance::relocate::command)
         .with_page("systole-move"),
-    inner("promote", "promote PostgreSQL without a majority", maintenance::promote::main)
-        .documented(maintenance::promote::command)
-        .with_page("systole-promote"),
-    inner("restore", "make a restored backup the PostgreSQL database", maintenance::restore::main)
-        .documented(maintenance::restore::command)
-        .with_page("systole-restore"),
-    inner("node", "drain a node, or restart nodes one at a time", maintenance::node::main)
+    inner("start", "start stopped services", maintenance::start::main)
+        .documented(maintenance::start::command)
+        .with_page("systole-start"),
+    inner("stop", "stop services until they are started again", maintenance::stop::main)
+        .documented(maintenance::stop::command)
+        .with_page("systole-stop"),
+    inner("cleanup", "forget failures whose cause is fixed", maintenance::cleanup::main)
+        .documented(maintenance::cleanup::command)
+        .with_page("systole-cleanup"),
+    inner("maintenance", "leave services alone while you work on them", maintenance::mode::main)
+        .documented(maintenance::mode::command)
+        .with_page("systole-maintenance"),
+    inner(
+        postgresql::NAME,
+        "restore a database, or promote it without a majority",
+        maintenance::postgresql::main,
+    )
+    .documented(maintenance::postgresql::command)
+    .with_page("systole-postgresql"),
+    inner("node", "list, drain or restart nodes; confirm that one is off", maintenance::node::main)
         .documented(maintenance::node::command)
         .with_page("systole-node"),
     inner("cluster", "create and prove a cluster; add and remove nodes", lifecycle::main)
         .documented(lifecycle::command)
         .with_page("systole-cluster"),
+    inner("logs", "show a service's last lines from all nodes", lifecycle::logs::main)
+        .documented(lifecycle::logs::command)
+        .with_page("systole-logs"),
     inner(lifecycle::AGENT, "do one node's part of a change of the cluster", lifecycle::agent),
     inner("disarm", "suspend watchdogs, fencing and recovery for a time", maintenance::disarm::main)
         .documented(maintenance::disarm::command)
         .with_page("systole-disarm"),
-    inner(maintenance::WORKER, "carry out a restart, move or drain", maintenance::worker),
+    inner(maintenance::WORKER, "carry out a change of the running cluster", maintenance::worker),
     inner("compat-level", "show or raise the compatibility level", config::compat_level::main)
         .documented(config::compat_level::command)
         .with_page("systole-compat-level"),
@@ -161,7 +177,8 @@ pub const ALL: &[Program] = &[
 ];
 
 /// Built-in subcommands, as (name, arguments, summary).
-pub const INNER: [(&str, &str, &str); 3] = [
+pub const INNER: [(&str, &str, &str); 4] = [
+    ("version", "", "print the version"),
     ("names", "", "list installed programs and their directories"),
     ("man", " [NAME]", "show a man page, or list the pages"),
     ("completion", " SHELL [NAME]", "print a shell completion script"),
@@ -196,8 +213,21 @@ const fn inner(name: &'static str, about: &'static str, main: fn(Vec<OsString>) 
     Program { name, place: None, about, main, command: None, page: name }
 }
 
-pub fn find(name: &str) -> Option<&'static Program> {
+/// The commands of `--help`, by task.
+pub const EVERYDAY: [(&str, &[&str]); 3] = [
+    ("Look", &["status", "explain", "logs", "history"]),
+    ("Services", &["start", "stop", "restart", "move", "cleanup", "maintenance"]),
+    ("Cluster", &["cluster", "node", "config", "drill", "notify"]),
+];
+
+/// Finds the program that is installed under a name.
+pub fn installed(name: &str) -> Option<&'static Program> {
     ALL.iter().find(|program| program.name == name)
+}
+
+/// Finds `systole NAME`. A command goes before the agent of its name.
+pub fn find(name: &str) -> Option<&'static Program> {
+    ALL.iter().rfind(|program| program.name == name)
 }
 
 #[cfg(test)]
@@ -206,9 +236,10 @@ mod tests {
 
     #[test]
     fn names_are_unique() {
-        let mut names: Vec<&str> = ALL.iter().map(|program| program.name).collect();
+        let mut names = Vec::from_iter(ALL.iter().map(|program| (program.name, program.place == Some(OCF))));
         names.sort_unstable();
         assert!(names.windows(2).all(|pair| pair[0] != pair[1]), "{names:?}");
+        assert!(EVERYDAY.iter().flat_map(|(_, names)| *names).all(|name| find(name).is_some()));
         for service in messages::core::Service::ALL {
             assert!(find(service.program()).is_some(), "{} is missing", service.program());
         }

@@ -38,13 +38,13 @@ pub(crate) fn unlock_command(cluster: &Cluster, id: ResourceId, node: &Node) -> 
 pub(crate) fn release_command(cluster: &Cluster, id: ResourceId) -> Option<String> {
     let resource = Some(cluster.resource(id)).filter(|resource| resource.state.blocked)?;
     // An instance that is stopped by hand has no failure to clean up.
-    let option = if resource.state.active_on.len() > 1 { "--refresh" } else { "--cleanup" };
-    Some(format!("crm_resource {option} --resource {}", quote(base_name(&resource.id))))
+    let option = if resource.state.active_on.len() > 1 { " --refresh" } else { "" };
+    Some(format!("systole cleanup {}{option}", quote(base_name(&resource.id))))
 }
 
 /// Returns the command that ends a standby that `on-fail=standby` has caused. `crm_standby` does not.
 pub(crate) fn end_standby_command(node: &Node) -> String {
-    format!("crm_resource --cleanup --node {}", quote(&node.name))
+    format!("systole cleanup --node {}", quote(&node.name))
 }
 
 /// Describes the wait for a node on which only Corosync runs, and how it ends.

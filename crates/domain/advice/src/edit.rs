@@ -120,7 +120,7 @@ pub(crate) fn with_meta(cib: &Element, resource: &str, name: &str, value: Option
 }
 
 /// Removes a cluster option from every property set.
-pub(crate) fn without_option(cib: &Element, name: &str) -> Option<Element> {
+pub fn without_option(cib: &Element, name: &str) -> Option<Element> {
     let mut cib = cib.clone();
     for set in cib.child_mut("configuration")?.child_mut("crm_config")?.elements_mut() {
         set.remove_elements(|pair| pair.attr("name") == Some(name));
@@ -202,6 +202,11 @@ fn node_state_mut<'a>(cib: &'a mut Element, node: &str) -> Option<&'a mut Elemen
 
 /// Erases a resource's fail counts and history on a node, like `crm_resource --cleanup`.
 pub(crate) fn without_failures(cib: &Element, resource: &str, node: &str) -> Option<Element> {
+    cleaned_up(cib, resource, node, false)
+}
+
+/// Like a clean-up. If the probe after it will find the resource running, its history stays, without the failures.
+pub fn cleaned_up(cib: &Element, resource: &str, node: &str, is_running: bool) -> Option<Element> {
     let mut cib = cib.clone();
     let base = base_name(resource);
     let is_ours = |name: &str| {
@@ -216,9 +221,13 @@ pub(crate) fn without_failures(cib: &Element, resource: &str, node: &str) -> Opt
         }
     }
     if let Some(list) = state.child_mut("lrm").and_then(|lrm| lrm.child_mut("lrm_resources")) {
-        list.remove_elements(|entry| {
+        let is_its = |entry: &Element| {
             entry.id().is_some_and(|id| id == resource || id.split(':').next() == Some(base))
-        });
+        };
+        list.remove_elements(|entry| is_its(entry) && !is_running);
+        for entry in list.elements_mut().filter(|entry| is_its(entry)) {
+            entry.remove_elements(|record| record.id().is_some_and(|id| id.ends_with("_last_failure_0")));
+        }
     }
     Some(cib)
 }

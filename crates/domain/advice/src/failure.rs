@@ -69,7 +69,7 @@ pub fn failures(cluster: &Cluster, id: ResourceId) -> Vec<&FailedOperation> {
 }
 
 pub(crate) fn cleanup_command(resource: &str, node: &str) -> String {
-    format!("crm_resource --cleanup --resource {} --node {}", quote(resource), quote(node))
+    format!("systole cleanup {} --node {}", quote(resource), quote(node))
 }
 
 /// An agent that no node has found. Its name is probably misspelt, and a cleanup would change nothing.

@@ -38,7 +38,7 @@
 mod agent_attributes;
 mod blocked;
 pub mod drill;
-mod edit;
+pub mod edit;
 pub mod explain;
 pub mod failure;
 pub mod health;

@@ -94,6 +94,11 @@ const EXTRA: [&str; 26] = [
     "connection_host",
 ];
 
+/// Returns the transition key for a tool's request. Controllers demand one, although it belongs to no transition.
+pub fn key_of_tool(process: u32) -> String {
+    format!("0:{process}:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx")
+}
+
 impl Envelope {
     /// A request; `reference` must be unique for its sender ([`References`] makes them).
     pub fn request(task: &str, reference: String, sys_to: &str, sys_from: &str) -> Envelope {
@@ -121,9 +126,8 @@ impl Envelope {
         router: &str,
     ) -> Envelope {
         let reference = format!("lrm_delete-{client}-{process}-{}", primitive.id().unwrap_or_default());
-        // Controllers log each request's transition key, so supply a placeholder.
         let operation = Element::new("rsc_op")
-            .with_attr("transition-key", format!("0:{process}:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx"))
+            .with_attr("transition-key", key_of_tool(process))
             .with_attr("on_node", node)
             .with_child(primitive)
             .with_child(

@@ -53,7 +53,7 @@ pub fn describe(report: &Report) -> String {
         }
         State::Blocked(Obstacle::UnfinishedRecovery) => {
             "its recovery from a backup has not ended, and the cluster would replay past any target; stop the \
-             resource, and run 'systole restore'"
+             resource, and run 'systole postgresql restore'"
                 .to_owned()
         }
     };
@@ -121,7 +121,7 @@ pub fn without_primary(
             Some(format!("another member may have newer commits, so an election needs the vote of {votes}"))
         }
         Outcome::Ineligible if !wanted.is_empty() && wanted.iter().all(|node| left.get(node).is_some_and(waits_without_vote)) => Some(
-            "no member has a vote, as after a rollback of all to a snapshot; `systole promote --accept-loss` starts \
+            "no member has a vote, as after a rollback of all to a snapshot; `systole postgresql promote --accept-loss` starts \
              from one member's data"
                 .to_owned(),
         ),

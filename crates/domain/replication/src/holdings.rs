@@ -130,7 +130,7 @@ fn last_in_a_row(shelf: &mut impl Shelf, timeline: Timeline, mut last: u64) -> u
     last
 }
 
-/// The WAL that a forced promotion would get from the archive. `systole promote` prints it before it asks.
+/// The WAL that a forced promotion would get from the archive. `systole postgresql promote` prints it before it asks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Prospect {

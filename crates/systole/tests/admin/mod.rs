@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Tests `systole config`, `restart`, `move` and `node` on real daemons, by the calls that an agent records.
+//! Tests the commands that change a running cluster on real daemons, by the calls that an agent records.
 
 mod attributes;
 mod config;
+mod everyday;
 mod operations;
 mod set_aside;
 mod state;

@@ -21,7 +21,9 @@ const VALUES: [(&[&str], &str); 6] = [
 ];
 
 /// The rest of each command that a message only names, or that would ask a question.
-const COMPLETIONS: [(&str, &str); 15] = [
+const COMPLETIONS: &[(&str, &str)] = &[
+    ("systole cluster start", "--help"),
+    ("systole cluster stop", "--help"),
     ("cibadmin --modify", "--xml-text '<cib admin_epoch=\"0\"/>'"),
     ("cibadmin --upgrade", "--force"),
     ("crm_mon --include=attributes", "-1"),
@@ -37,7 +39,7 @@ const COMPLETIONS: [(&str, &str); 15] = [
     ("systole local-hub", "--help"),
     ("systole plan", "live saved.xml"),
     ("systole rehearse --for-real n2", "--help"),
-    ("systole restore", "--help"),
+    ("systole postgresql restore", "--help"),
 ];
 
 #[test]

@@ -39,7 +39,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "crm_resource -r db -p members -v \"node1 node2 node3 node4\"",
             "crm_resource -r db -p settings -v \"max_connections=300 work_mem=16MB\"",
             "journalctl -t 'postgresql(db)' -t postgres",
-            "systole promote db-clone node2 --accept-loss",
+            "systole postgresql promote db-clone node2 --accept-loss",
             "systole restart db-clone --rolling",
         ],
     ),

@@ -123,7 +123,7 @@ fn a_backup_restores_every_row_after_a_lost_primary_and_a_switchover() {
         database.until("the end of the kept WAL", || kept.read_dir().is_ok_and(|it| it.count() == 0))?;
 
         archive.restore("")?;
-        database.expect("restore db-clone n1 --yes", 0, "is restored")?;
+        database.expect("postgresql restore db-clone n1 --yes", 0, "is restored")?;
         database.all_have("1 2 3 4 5 6 7")
     });
 }
@@ -218,7 +218,7 @@ fn a_recovery_is_not_taken_past_its_target() {
 #[test]
 fn one_command_restores_all_members_to_a_point_and_a_failed_attempt_costs_nothing() {
     Archive::test(|database, archive| {
-        database.expect("restore db-clone n1 --yes", 113, "must be stopped")?;
+        database.expect("postgresql restore db-clone n1 --yes", 113, "must be stopped")?;
         // A standby could not replay this WAL with the configured limit.
         database.set("settings", "max_connections=30")?;
         database.until_status_has("wait for a restart on n1, n2")?;
@@ -229,16 +229,16 @@ fn one_command_restores_all_members_to_a_point_and_a_failed_attempt_costs_nothin
         archive.until_it_has(&archive.write(primary, 2)?)?;
 
         archive.restore("recovery_target_name = 'never'\n")?;
-        database.expect("restore db-clone n2 --yes", 1, "has no restored backup")?;
+        database.expect("postgresql restore db-clone n2 --yes", 1, "has no restored backup")?;
         database.tool("crm_resource", &["--wait"])?;
         database.expect(
-            "restore db-clone n1 --yes",
+            "postgresql restore db-clone n1 --yes",
             1,
             "recovery ended before configured recovery target",
         )?;
         archive.restore("recovery_target_name = 'before'\n")?;
         ensure!(database.kept("n2").is_empty() && database.kept("n3").is_empty());
-        database.expect("restore db-clone n1 --yes", 0, "is restored")?;
+        database.expect("postgresql restore db-clone n1 --yes", 0, "is restored")?;
         ensure!(database.whole()? == "n1");
         database.all_have("1")?;
         ensure!(matches!(&database.kept("n2")[..], [name] if name.ends_with("-data")));
@@ -290,7 +290,7 @@ fn the_replaced_database_does_not_return_if_the_restored_member_fails() {
         // Copies that are refused stand for ones that take hours.
         let (hba, rules) = (database.pgdata("hba"), fs::read_to_string(database.pgdata("hba"))?);
         fs::write(&hba, "local all all peer\n")?;
-        database.expect("restore db-clone n1 --yes", 0, "is restored")?;
+        database.expect("postgresql restore db-clone n1 --yes", 0, "is restored")?;
         database.until("the copies", || database.log("n1").matches("no pg_hba.conf entry").count() > 4)?;
         fs::write(&hba, rules)?;
         database.set_standby("n1", true)?;
@@ -317,7 +317,7 @@ fn members_that_have_missed_a_restore_are_promoted_only_with_consent() {
         database.all_have("2")?;
         archive.restore("recovery_target_name = 'before'\n")?;
         ["n2", "n3"].into_iter().try_for_each(|node| database.set_standby(node, true))?;
-        database.expect("restore db-clone n1 --yes", 0, "is restored")?;
+        database.expect("postgresql restore db-clone n1 --yes", 0, "is restored")?;
         database.set_standby("n1", true)?;
         database.set_standby("n2", false)?;
         database.set_standby("n3", false)?;
@@ -328,7 +328,7 @@ fn members_that_have_missed_a_restore_are_promoted_only_with_consent() {
         database.until("a forced promotion", || {
             ["n2", "n3"].iter().any(|node| {
                 database
-                    .systole(&format!("promote db-clone {node} --accept-loss --yes"))
+                    .systole(&format!("postgresql promote db-clone {node} --accept-loss --yes"))
                     .is_ok_and(|it| it.0 == 0)
             })
         })?;
@@ -381,7 +381,7 @@ fn a_forced_promotion_replays_the_archive_and_takes_a_later_timeline() {
         Archive::test(|database, archive| {
             archive.set("strict", true)?;
             let (last, used) = lose_all_but_one(database, archive, diverges)?;
-            let command = format!("promote db-clone {last} --accept-loss{option}");
+            let command = format!("postgresql promote db-clone {last} --accept-loss{option}");
             database.expect(&format!("{command} --dry-run"), 0, says)?;
             database.expect(&format!("{command} --yes"), 0, "is promoted")?;
             let segment = archive.write(last, 3)?;
@@ -407,7 +407,7 @@ fn a_forced_promotion_is_repeated_after_the_archive_was_away() {
             &format!("cp -aT {} %p && rm %p/pg_wal/0* && touch {folder}/away", archive.backup().display()),
         )?;
         database.tool("crm_resource", &["--wait"])?;
-        let command = format!("promote db-clone {last} --accept-loss --yes");
+        let command = format!("postgresql promote db-clone {last} --accept-loss --yes");
         database.expect(&command, 1, "cannot replay the archive")?;
         archive.set("away", false)?;
         database.until("the promotion", || database.systole(&command).is_ok_and(|(code, _)| code == 0))?;

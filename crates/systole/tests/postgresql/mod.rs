@@ -103,8 +103,12 @@ fn a_stale_standby_is_promoted_only_with_a_vote_or_with_consent() {
         database.all_have("1")?;
 
         let stale = isolate(2)?;
-        database.expect(&format!("promote db-clone {stale}"), 113, "--accept-loss")?;
-        database.expect(&format!("promote db-clone {stale} --accept-loss --yes"), 0, "is promoted")?;
+        database.expect(&format!("postgresql promote db-clone {stale}"), 113, "--accept-loss")?;
+        database.expect(
+            &format!("postgresql promote db-clone {stale} --accept-loss --yes"),
+            0,
+            "is promoted",
+        )?;
         database.sql(stale, "INSERT INTO t VALUES (3)")?;
         standbys(stale).into_iter().try_for_each(|node| database.set_standby(node, false))?;
         database.whole()?;

@@ -1,12 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The operations that a scenario can run, and their syntax.
 
-use operations::{Job, Operation, Restart};
+use operations::{CleanUp, Job, Operation, Restart};
 use std::fmt;
 
-/// A command of `systole restart`, `move` or `node`.
+/// A command that changes the running cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Task {
+    Stop(String),
+    Start(String),
+    /// A resource, or all.
+    CleanUp(Option<String>),
+    /// Begins or ends the maintenance of the cluster.
+    Maintain(bool),
+    ConfirmOff(String),
     /// A resource, on one node or wherever it runs.
     Restart(String, Option<String>),
     RollingRestart(String),
@@ -25,6 +32,11 @@ impl Task {
             ["restart", resource, node @ ..] if node.len() < 2 => {
                 Task::Restart(own(resource), node.first().map(own))
             }
+            ["stop", resource] => Task::Stop(own(resource)),
+            ["start", resource] => Task::Start(own(resource)),
+            ["cleanup", resource @ ..] if resource.len() < 2 => Task::CleanUp(resource.first().map(own)),
+            ["maintenance", word @ ("on" | "off")] => Task::Maintain(*word == "on"),
+            ["confirm-off", node] => Task::ConfirmOff(own(node)),
             ["roll", resource] => Task::RollingRestart(own(resource)),
             ["move", resource, node @ ..] if node.len() < 2 => {
                 Task::Move(own(resource), node.first().map(own))
@@ -41,6 +53,11 @@ impl Task {
 
     pub(crate) fn job(&self) -> Job {
         let operation = match self.clone() {
+            Task::Stop(resource) => Operation::Stop { resources: vec![resource] },
+            Task::Start(resource) => Operation::Start { resources: vec![resource] },
+            Task::CleanUp(resource) => Operation::CleanUp(CleanUp { resource, ..CleanUp::default() }),
+            Task::Maintain(is_on) => Operation::Maintenance { name: None, is_on },
+            Task::ConfirmOff(node) => Operation::ConfirmOff { node },
             Task::Restart(resource, node) => {
                 Operation::Restart(Restart { resource, node, ..Restart::default() })
             }
@@ -59,6 +76,12 @@ impl Task {
 impl fmt::Display for Task {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Task::Stop(resource) => write!(f, "stop {resource}"),
+            Task::Start(resource) => write!(f, "start {resource}"),
+            Task::CleanUp(None) => write!(f, "cleanup"),
+            Task::CleanUp(Some(resource)) => write!(f, "cleanup {resource}"),
+            Task::Maintain(is_on) => write!(f, "maintenance {}", if *is_on { "on" } else { "off" }),
+            Task::ConfirmOff(node) => write!(f, "confirm-off {node}"),
             Task::Restart(resource, None) => write!(f, "restart {resource}"),
             Task::Restart(resource, Some(node)) => write!(f, "restart {resource} {node}"),
             Task::RollingRestart(resource) => write!(f, "roll {resource}"),

@@ -14,11 +14,13 @@ use std::ffi::OsString;
 use std::io;
 use std::path::PathBuf;
 
-/// Say whether the cluster is healthy, as a monitoring plugin
+/// Say whether the cluster is healthy, and what runs where
 ///
-/// Prints one line with the verdict and the cluster's name, and then each concern. Besides resources that do not run,
+/// Prints one line with the verdict and the cluster's name, the nodes of each service, and then each concern. Besides resources that do not run,
 /// these are the conditions that would hinder the next recovery: maintenance, standby, bans by failure, unhealthy nodes,
 /// replicas that cannot be promoted, dead Corosync links of this node, and failed fence devices.
+///
+/// With the NAME of a service or a node, it leaves out the others.
 ///
 /// The input is the live CIB, CIB_file, CIB_shadow or a file. Nothing is modified.
 ///
@@ -46,12 +48,15 @@ struct Options {
     /// Print only the first line
     #[arg(short = 'q', long)]
     quiet: bool,
+    /// A service or a node
+    #[arg(value_name = "NAME")]
+    name: Option<String>,
 }
 
 impl Tool for Options {
     const NAME: &'static str = "status";
     const CALL: &'static str = "systole status";
-    const REFUSES_STRAY_WORDS: bool = true;
+    const USAGE: &'static str = "[OPTION...] [NAME]";
     output::shared_options!(common, quiet);
 }
 
@@ -76,6 +81,10 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let status = match observe(options.xml_file.as_deref(), &mut io::stdin(), out) {
         Ok((cib, sight, observation)) => Status::of(&cib, sight, &observation, &ignored, style),
         Err(failure) => Status::unreachable(failure.text.unwrap_or_else(|| failure.code.to_string()), style),
+    };
+    let status = match &options.name {
+        Some(name) => status.about(name)?,
+        None => status,
     };
     out.emit(&status)?;
     Ok(ExitCode::new(status.level().code()))

@@ -10,6 +10,7 @@ mod command;
 mod course;
 mod decide;
 mod fleet;
+pub mod logs;
 mod wire;
 
 pub use agent::{AGENT, agent};

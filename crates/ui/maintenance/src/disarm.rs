@@ -1,27 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole disarm`: sets or removes `fencing-disarmed`, and waits for the fencers' reports.
-//!
-//! The daemons keep the order that makes this safe, and the CIB manager checks the right to it, so the command may end at any moment.
+//! Command line of `systole disarm`.
 
-use ::cib::Operation;
-use cib_client::{CibAccess, CibLocation, live};
+use crate::operate::{End, OperationOptions, carry_out, cluster};
 use clap::Parser;
 use diagnostics::Failure;
-use messages::cib::{Command, option};
-use model::disarming::{Request, Stage};
-use model::options::cluster::FENCING_DISARMED;
+use model::disarming::Stage;
 use model::{ExitCode, Interval};
+use operations::Operation;
 use output::command_line::{CommonOptions, Tool};
-use output::confirm::confirm;
+use output::confirm::Consent;
 use output::{Entry, Message, Output};
 use scheduler::disarming::Progress;
 use scheduler::{Cluster, Node, NodeKind};
-use std::time::{Duration, Instant};
-use xml::Element;
 
-/// The nodes need about 5 s.
-const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(30);
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const DURATIONS_S: std::ops::RangeInclusive<u32> = 60..=24 * 3600;
 
 /// Suspend watchdogs, fencing and recovery for a time
@@ -55,9 +46,8 @@ struct Options {
     /// Arm the cluster now
     #[arg(long, group = "action")]
     end: bool,
-    /// Do not ask although a service needs a ticket or, with --end, missing nodes will be fenced
-    #[arg(short = 'y', long)]
-    yes: bool,
+    #[command(flatten)]
+    consent: Consent,
     /// Print nothing on success
     #[arg(short = 'q', long)]
     quiet: bool,
@@ -73,154 +63,29 @@ impl Tool for Options {
 output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
-    let outcome = match options.duration {
-        Some(duration) => disarm(duration, options.yes, out)?,
-        None => arm(options.yes, out)?,
+    let operation = options.duration.map_or(Ok(Operation::Arm), disarming)?;
+    let lost = names(cluster(out)?.nodes.iter().filter(|node| node.state.unclean));
+    let end =
+        carry_out(operation, &OperationOptions::new(options.common.clone(), options.consent), out).result?;
+    let outcome = match (end, options.duration) {
+        (End::DryRun, _) => return Ok(ExitCode::OK),
+        (End::Unchanged, _) => Outcome::NotDisarmed,
+        (_, Some(duration)) => Outcome::disarmed(&cluster(out)?, duration),
+        (_, None) => Outcome::Armed { lost },
     };
     out.emit(&outcome)?;
     Ok(ExitCode::OK)
 }
 
-fn read() -> Result<Cluster, Failure> {
-    let cib = live::query_cib().map_err(|error| Failure::new(error.exit_code(), error))?;
-    Ok(scheduler::unpack(&cib, reports::now()).0)
+fn disarming(duration: Interval) -> Result<Operation, Failure> {
+    match u32::try_from(duration.as_ms() / 1000) {
+        Ok(duration_s) if DURATIONS_S.contains(&duration_s) => Ok(Operation::Disarm { duration_s }),
+        _ => Err(Failure::usage(format_args!("--for is {}, expected 1min to 24h", duration.readable()))),
+    }
 }
 
 fn names<'a>(nodes: impl Iterator<Item = &'a Node>) -> String {
     Vec::from_iter(nodes.map(|node| &*node.name)).join(", ")
-}
-
-fn refusal(reason: &str) -> Failure {
-    Failure::new(ExitCode::UNSAFE, format_args!("{reason}; nothing was changed"))
-}
-
-fn disarm(duration: Interval, is_confirmed: bool, out: &mut Output<'_>) -> Result<Outcome, Failure> {
-    let duration_s =
-        u32::try_from(duration.as_ms() / 1000).ok().filter(|seconds| DURATIONS_S.contains(seconds));
-    let duration_s = duration_s.ok_or_else(|| {
-        Failure::usage(format_args!("--for is {}, expected 1min to 24h", duration.readable()))
-    })?;
-    let before = read()?;
-    let absent =
-        names(before.nodes.iter().filter(|node| node.kind == NodeKind::Cluster && !node.state.online));
-    if !absent.is_empty() {
-        return Err(refusal(&format!(
-            "every cluster node has to confirm, but these are not online: {absent}"
-        )));
-    }
-    if !before.quorate {
-        return Err(refusal("the cluster has no quorum"));
-    }
-    if !is_confirmed && let Some(dependent) = ::advice::sites::dependents(&before).first() {
-        confirm(&dependent.to_string(), out)?;
-    }
-    let now_s = u32::try_from(before.now.secs).unwrap_or(0);
-    let since_s = before.options.disarmed.map_or(now_s, |last| now_s.max(last.since_s.saturating_add(1)));
-    let request = Request { since_s, duration_s };
-    set(&before, request)?;
-    let is_done =
-        |cluster: &Cluster| cluster.options.disarmed == Some(request) && Progress::of(cluster).is_complete();
-    let after = await_reports(is_done)?;
-    if is_done(&after) {
-        return Ok(Outcome::disarmed(&after, duration));
-    }
-    let problem = if after.options.disarmed != Some(request) {
-        "another change has replaced the request; see systole status".to_owned()
-    } else if before.options.disarmed.is_some() {
-        format!("{}. Fencing and recovery remain suspended", obstacle(&after))
-    } else {
-        remove()?;
-        format!("{}. The cluster is armed again", obstacle(&after))
-    };
-    Err(Failure::new(ExitCode::TIMEOUT, format_args!("Do not begin the work: {problem}")))
-}
-
-fn obstacle(cluster: &Cluster) -> String {
-    let progress = Progress::of(cluster);
-    let (silent, armed) = (names(progress.silent()), names(progress.at(Stage::Armed)));
-    if !silent.is_empty() {
-        format!(
-            "the fencer has not confirmed on {silent}. It needs Systole 0.4.0 or later, a disk that takes writes, and no fencing in progress"
-        )
-    } else if !armed.is_empty() {
-        format!(
-            "SBD stays armed on {armed}. It must be that of Systole 0.4.0 or later, with SBD_PACEMAKER=yes"
-        )
-    } else {
-        format!("SBD has not finished disarming on {}", names(progress.at(Stage::Disarming)))
-    }
-}
-
-fn arm(is_confirmed: bool, out: &mut Output<'_>) -> Result<Outcome, Failure> {
-    let before = read()?;
-    if before.options.disarmed.is_none() {
-        return Ok(Outcome::NotDisarmed);
-    }
-    if !before.quorate {
-        return Err(refusal("this node has no quorum, and would be reset or stop its services"));
-    }
-    let lost = names(before.nodes.iter().filter(|node| node.state.unclean));
-    if !lost.is_empty() && !is_confirmed {
-        confirm(&format!("these nodes will be fenced, which their watchdogs cannot do: {lost}"), out)?;
-    }
-    remove()?;
-    let awaited = |cluster: &Cluster| {
-        let progress = Progress::of(cluster);
-        let silent = progress.silent().filter(|node| node.state.online);
-        names(silent.chain(progress.at(Stage::Disarmed)).chain(progress.at(Stage::Disarming)))
-    };
-    match awaited(&await_reports(|cluster| awaited(cluster).is_empty())?) {
-        nodes if nodes.is_empty() => Ok(Outcome::Armed { lost }),
-        nodes => Err(Failure::new(
-            ExitCode::TIMEOUT,
-            format_args!(
-                "Fencing and recovery go on, but these nodes have not confirmed that they are armed: {nodes}"
-            ),
-        )),
-    }
-}
-
-/// Returns the first state that is as wanted, or the last one in time.
-fn await_reports(is_done: impl Fn(&Cluster) -> bool) -> Result<Cluster, Failure> {
-    let end = Instant::now() + CONFIRMATION_TIMEOUT;
-    loop {
-        let cluster = read()?;
-        if is_done(&cluster) || Instant::now() > end {
-            return Ok(cluster);
-        }
-        std::thread::sleep(POLL_INTERVAL);
-    }
-}
-
-/// Writes the option into the set that takes precedence.
-fn set(cluster: &Cluster, request: Request) -> Result<(), Failure> {
-    const SET: &str = "cib-bootstrap-options";
-    let name = FENCING_DISARMED.name();
-    let sets = cluster.cib.descend(&["configuration", "crm_config"]).into_iter().flat_map(Element::elements);
-    let old = sets
-        .filter(|set| set.id() == Some(SET))
-        .flat_map(Element::elements)
-        .find(|pair| pair.attr("name") == Some(name));
-    let id = old.and_then(Element::id).map_or_else(|| format!("{SET}-{name}"), str::to_owned);
-    let pair = Element::new("nvpair").with_attr("id", id).with_attr("name", name).with_attr("value", request);
-    let set = Element::new("cluster_property_set").with_attr("id", SET).with_child(pair);
-    change(Operation::Modify, option::NONE, "crm_config", Element::new("crm_config").with_child(set))
-}
-
-fn remove() -> Result<(), Failure> {
-    let path = format!("/cib/configuration/crm_config//nvpair[@name='{}']", FENCING_DISARMED.name());
-    change(Operation::Delete, option::XPATH | option::MULTIPLE, &path, Element::new("nvpair"))
-}
-
-fn change(operation: Operation, options: u32, section: &str, data: Element) -> Result<(), Failure> {
-    let failed = |error: cib_client::AccessError| error.failure("Could not change the cluster's options");
-    let mut cib = CibAccess::open_at(CibLocation::Live, "systole-disarm").map_err(failed)?;
-    let command = Command::new(operation.as_str(), 0, options).section(section).data(data);
-    let rc = cib.call(command, CONFIRMATION_TIMEOUT).map_err(failed)?.rc;
-    if !rc.is_ok() {
-        return Err(Failure::refused(rc));
-    }
-    cib.close().map_err(failed)
 }
 
 /// Lists of nodes are separated by commas, and may be empty.

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The commands that intervene in a running cluster: `systole restart`, `move`, `node`, `promote`, `restore` and `disarm`.
+//! The commands that intervene in a running cluster, such as `systole stop`, `move` and `node`.
 //!
-//! `restart`, `move` and `node` show the plan of their change first, and ask before they interrupt a service that the user has
-//! not named. The crate `operations` carries them out.
+//! Each only turns its words into an operation. `operate` shows the plan, asks, and follows the progress; the crate `operations` decides.
 
-mod database;
+pub mod cleanup;
 pub mod disarm;
+pub mod mode;
 pub mod node;
 mod operate;
-pub mod promote;
+pub mod postgresql;
 pub mod relocate;
 pub mod restart;
-pub mod restore;
+pub mod start;
+pub mod stop;
 
 pub use operate::drill;
 pub use operations::{WORKER, worker};

@@ -11,6 +11,7 @@ use advice::verdict::Probes;
 use cib_client::CibLocation;
 use cib_client::filtered::is_filtered;
 use diagnostics::Failure;
+use messages::attrd::Body;
 use messages::inspection::{Answer, Trial};
 use model::{Now, WallTime};
 use scheduler::Cluster;
@@ -39,6 +40,16 @@ pub fn preview(job: &Job) -> Result<Preview, Failure> {
 /// Carries out a job in this process.
 pub(crate) fn execute(job: &Job, signal: &AtomicUsize, report: &mut dyn FnMut(Event)) -> Result<(), Failure> {
     core::execute(job, std::process::id(), &mut System::new(job, signal, report))
+}
+
+/// This machine's daemons may belong to another cluster than a remote CIB does.
+fn check_local() -> Result<(), Failure> {
+    match CibLocation::from_environment() {
+        Ok(CibLocation::Live) => Ok(()),
+        _ => {
+            Err(Failure::usage("this needs the daemons of a cluster node; run it there, without CIB_server"))
+        }
+    }
 }
 
 impl<'a> System<'a> {
@@ -89,7 +100,18 @@ impl Environment for System<'_> {
     }
 
     fn forget_history(&mut self, cluster: &Cluster, node: &str, history: &Element) -> Result<(), Failure> {
+        check_local()?;
         crate::cleanup::forget(cluster, node, history)
+    }
+
+    fn change_attributes(&mut self, body: Body) -> Result<(), Failure> {
+        check_local()?;
+        cib_client::attributes::ask("systole", body).map(drop)
+    }
+
+    fn confirm_off(&mut self, node: &str) -> Result<(), Failure> {
+        check_local()?;
+        crate::fencer::confirm_off(node)
     }
 
     fn local_node(&self) -> Option<String> {

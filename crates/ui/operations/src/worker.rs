@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs a job in a process of its own session, which survives the command and its terminal.
 //!
-//! The command writes the job to the worker's standard input, and reads one XML element per line from its standard
+//! The command writes the job to the worker's standard input as JSON, and reads one XML element per line from its standard
 //! output: the events, then `<end>`. The command passes SIGINT and SIGTERM on as a request to cancel.
 
 use crate::core::{Event, Job};
@@ -92,7 +92,7 @@ fn start(job: &Job) -> io::Result<(Child, mpsc::Receiver<Element>)> {
     command.arg0(program).arg(name).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.spawn()?;
     let (mut stdin, stdout) = child.stdin.take().zip(child.stdout.take()).ok_or(io::ErrorKind::BrokenPipe)?;
-    stdin.write_all(xml::write_compact(&job.to_xml()).as_bytes())?;
+    stdin.write_all(&serde_json::to_vec(job)?)?;
     let (sender, lines) = mpsc::channel();
     std::thread::spawn(move || {
         let lines = BufReader::new(stdout).lines().map_while(Result::ok);
@@ -112,10 +112,8 @@ pub fn worker(_args: Vec<OsString>) -> ExitCode {
         messages.iter().try_for_each(|message| writeln!(io::stdout(), "{}", xml::write_compact(&message)))
     });
     let result = catch(&[SIGHUP, SIGINT, SIGTERM]).map_err(os_failure).and_then(|signal| {
-        let mut text = String::new();
-        io::stdin().take(JOB_BYTES_MAX).read_to_string(&mut text).map_err(os_failure)?;
-        let job = xml::parse(&text).ok().as_ref().and_then(Job::from_xml);
-        let job = job.ok_or_else(|| Failure::usage("the worker got no valid job"))?;
+        let job: Job = serde_json::from_reader(io::stdin().lock().take(JOB_BYTES_MAX))
+            .map_err(|error| Failure::usage(format_args!("the worker got no valid job: {error}")))?;
         execute(&job, &signal, &mut |event| drop(sender.send(event_xml(event))))
     });
     let _ = sender.send(result_xml(&result));

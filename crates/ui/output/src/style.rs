@@ -19,8 +19,10 @@ pub struct Style {
 impl Style {
     /// Escapes control characters, and wraps text to the terminal width. Commands stay on one line so that they can be copied.
     pub fn fit(self, text: String) -> String {
-        let is_command =
-            |line: &str| EDITING_TOOLS.iter().any(|program| line.contains(&format!("{program} ")));
+        let is_command = |line: &str| {
+            line.trim_start().starts_with("systole ")
+                || EDITING_TOOLS.iter().any(|program| line.contains(&format!("{program} ")))
+        };
         let text = if self.colour { printable_in_colour(&text) } else { printable(&text) };
         match self.columns {
             Some(columns) => fold::hanging(&text, columns, is_command),

@@ -12,6 +12,7 @@ pub mod json;
 pub mod lint;
 mod misspelt;
 mod overview;
+pub mod places;
 pub mod plan;
 pub mod progress;
 pub mod records;

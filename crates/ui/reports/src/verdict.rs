@@ -2,6 +2,7 @@
 //! The report of `systole status`, and the forms of the verdict that other reports share.
 
 use crate::effective_time;
+use crate::places::{Located, node_state};
 use crate::progress::{Answer, Line, Observation};
 use crate::waiting::{Knowledge, Waiting};
 use crate::{records, replication};
@@ -9,12 +10,16 @@ use advice::explain::overview;
 use advice::health::bundle_of;
 use advice::replicated::{Copy, Service};
 use advice::verdict::{Concern, Kind, Level, Sight, Subject, Verdict};
+use diagnostics::{Failure, names};
+use model::{ExitCode, NodeName};
 use output::{Entry, Message, Style, printable};
 use std::fmt::Write as _;
 use xml::Element;
 
 /// Limits the concerns in text; the other formats have all.
 const CONCERNS_SHOWN: usize = 20;
+/// The same for the services, so that the concerns stay on the screen.
+const SERVICES_SHOWN: usize = 12;
 
 /// Converts a wait of the DC.
 pub fn wait_concern(line: &Line) -> Concern {
@@ -73,7 +78,7 @@ pub(crate) fn write_concerns<'c>(
         }
     }
     if let more @ 1.. = concerns.count() {
-        let _ = writeln!(text, "and {more} more (--output-as=json lists all)");
+        let _ = writeln!(text, "and {more} more (--json lists all)");
     }
 }
 
@@ -89,6 +94,16 @@ struct Counts {
     lease_wait_ms: Option<u64>,
     /// By top-level resource.
     copies: Vec<(String, Vec<Copy>)>,
+    places: Vec<Located>,
+    /// Each node with its state.
+    states: Vec<(NodeName, String)>,
+}
+
+/// The part of the cluster that a report is about.
+enum Focus {
+    Cluster,
+    Node(String),
+    Service,
 }
 
 /// The report of `systole status`.
@@ -98,6 +113,7 @@ pub struct Status {
     ignored: usize,
     /// `None` if the state is unknown.
     counts: Option<Counts>,
+    focus: Focus,
     style: Style,
 }
 
@@ -144,13 +160,91 @@ impl Status {
                 .map(|it| (it.root.to_owned(), it.copies()))
                 .filter(|(_, it)| !it.is_empty())
                 .collect(),
+            places: Located::all(&cluster),
+            states: nodes().map(|node| (node.name.clone(), node_state(&cluster, node))).collect(),
         });
         let cluster_name = cluster.options.cluster_name.as_deref().map(str::to_owned);
-        Status { cluster_name, ignored: all - verdict.concerns().len(), verdict, counts, style }
+        Status {
+            cluster_name,
+            ignored: all - verdict.concerns().len(),
+            verdict,
+            counts,
+            focus: Focus::Cluster,
+            style,
+        }
     }
 
     pub fn unreachable(why: String, style: Style) -> Status {
-        Status { cluster_name: None, verdict: Verdict::unreachable(why), ignored: 0, counts: None, style }
+        Status {
+            cluster_name: None,
+            verdict: Verdict::unreachable(why),
+            ignored: 0,
+            counts: None,
+            focus: Focus::Cluster,
+            style,
+        }
+    }
+
+    /// Leaves out what concerns only other nodes and services than this one.
+    pub fn about(mut self, name: &str) -> Result<Status, Failure> {
+        let Some(counts) = &mut self.counts else { return Ok(self) };
+        let node = counts.states.iter().find(|(node, _)| *node == name).cloned();
+        let is_meant =
+            |it: &Located| node.as_ref().map_or_else(|| it.is_named(name), |(node, _)| it.is_on(node));
+        if node.is_none() && !counts.places.iter().any(is_meant) {
+            let resources =
+                counts.places.iter().flat_map(|it| [it].into_iter().chain(&it.parts)).map(|it| &*it.id);
+            let known = Vec::from_iter(resources.chain(counts.states.iter().map(|(node, _)| &**node)));
+            let hint = names::suggestion(name, &known).map(|hint| format!(": {hint}")).unwrap_or_default();
+            return Err(Failure::new(
+                ExitCode::NOSUCH,
+                format_args!("there is no service or node '{name}'{hint}"),
+            ));
+        }
+        counts.places.retain(is_meant);
+        counts.copies.retain(|(root, _)| counts.places.iter().any(|it| it.id == *root));
+        self.verdict = self.verdict.without(|concern| match &concern.subject {
+            Subject::Cluster => false,
+            // The state of any node decides where a service can be recovered.
+            Subject::Node(other) => node.as_ref().is_some_and(|(node, _)| *node != **other),
+            Subject::Resource(id) => !counts.places.iter().any(|it| it.is_named(id)),
+        });
+        self.focus =
+            node.map_or(Focus::Service, |(node, state)| Focus::Node(format!("node {node} is {state}")));
+        Ok(self)
+    }
+
+    fn lines(&self, counts: &Counts) -> Vec<String> {
+        let Counts { nodes, online, services: (running, services), .. } = counts;
+        let mut lines = Vec::new();
+        match &self.focus {
+            Focus::Cluster => {
+                lines.push(format!(
+                    "{online} of {nodes} nodes online, {running} of {services} services running"
+                ));
+                let wait = counts.lease_wait_ms.map(advice::rehearse::seconds);
+                lines.extend(
+                    wait.map(|wait| format!("a node that loses power counts as fenced within {wait}")),
+                );
+            }
+            Focus::Node(line) => lines.push(line.clone()),
+            Focus::Service => {}
+        }
+        lines.extend(counts.copies.iter().map(|(root, copies)| replication::line(root, copies)));
+        let mut others =
+            counts.places.iter().filter(|it| counts.copies.iter().all(|(root, _)| *root != it.id));
+        for service in others.by_ref().take(SERVICES_SHOWN) {
+            lines.push(service.to_string());
+            let parts = service
+                .parts
+                .iter()
+                .filter(|_| matches!(self.focus, Focus::Service) && service.parts.len() > 1);
+            lines.extend(parts.map(|part| format!("  {part}")));
+        }
+        if let more @ 1.. = others.count() {
+            lines.push(format!("and {more} more services (name one, or use --json for all)"));
+        }
+        lines
     }
 
     pub fn level(&self) -> Level {
@@ -188,18 +282,8 @@ impl Message for Status {
         let name = self.cluster_name.as_ref().map(|name| format!("cluster {name}: ")).unwrap_or_default();
         let mut text = format!("{level}: {}\n", printable(&(name + &self.summary())));
         if !quiet {
-            if let Some(Counts { nodes, online, services: (running, services), .. }) = &self.counts {
-                let _ = writeln!(
-                    text,
-                    "{online} of {nodes} nodes online, {running} of {services} services running"
-                );
-            }
-            if let Some(ms) = self.counts.as_ref().and_then(|counts| counts.lease_wait_ms) {
-                let wait = advice::rehearse::seconds(ms);
-                let _ = writeln!(text, "a node that loses power counts as fenced within {wait}");
-            }
-            for (root, copies) in self.counts.iter().flat_map(|counts| &counts.copies) {
-                let _ = writeln!(text, "{}", printable(&replication::line(root, copies)));
+            for line in self.counts.iter().flat_map(|counts| self.lines(counts)) {
+                let _ = writeln!(text, "{}", printable(&line));
             }
             write_concerns(&mut text, self.style, self.verdict.concerns().iter());
         }
@@ -219,6 +303,7 @@ impl Message for Status {
         let entry = entry.items(
             counts.copies.iter().flat_map(|(root, copies)| replication::entries(root, copies.clone())),
         );
+        let entry = entry.items(counts.places.iter().map(Located::entry));
         Some(entry.attr("resources", counts.resources).attr("active", counts.active))
     }
 }

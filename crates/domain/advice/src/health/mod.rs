@@ -244,7 +244,7 @@ fn transition(cluster: &Cluster, id: ResourceId) -> Option<Finding> {
 }
 
 /// Returns the primitives in a resource, itself if it is one.
-pub(crate) fn primitives(cluster: &Cluster, id: ResourceId) -> Vec<ResourceId> {
+pub fn primitives(cluster: &Cluster, id: ResourceId) -> Vec<ResourceId> {
     let resource = cluster.resource(id);
     match resource.agent {
         Some(_) => vec![id],
@@ -266,6 +266,7 @@ fn target_role(cluster: &Cluster, id: ResourceId) -> Option<Role> {
     cluster.resource(id).meta.get(meta::TARGET_ROLE.name())?.parse().ok()
 }
 
-pub(crate) fn is_disabled(cluster: &Cluster, id: ResourceId) -> bool {
+/// Whether a resource has the `target-role` `Stopped`, of its own or inherited.
+pub fn is_disabled(cluster: &Cluster, id: ResourceId) -> bool {
     target_role(cluster, id) == Some(Role::Stopped)
 }

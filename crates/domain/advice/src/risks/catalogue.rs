@@ -130,7 +130,7 @@ catalogue! {
     FailedStop { status: Some(Kind::Danger), drill: Simulated, migration: Note, proof: Presence,
         lint: [Danger, "SL039", "failed-stop-without-fencing",
             "the resource may still be active on the node, so it is not started elsewhere, regardless of the monitor's on-fail",
-            "stop the resource manually, run 'crm_resource --cleanup --resource RESOURCE --node NODE', and enable fencing"] }
+            "stop the resource manually, run 'systole cleanup RESOURCE --node NODE', and enable fencing"] }
 
     // Watchdogs
     WatchdogWithoutSbd { status: Some(Kind::Danger), drill: Simulated, migration: Note, proof: Absence,

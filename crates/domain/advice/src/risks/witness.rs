@@ -169,7 +169,7 @@ fn trouble(
         }
         Condition::Contesting => {
             let peer = &peer?.name;
-            let remedy = format!("if none can, make sure that {peer} is off, and run: stonith_admin --confirm {peer}");
+            let remedy = format!("if none can, make sure that {peer} is off, and run: systole node confirm-off {peer}");
             ("was not in use at the split for", format!("it returns with the other node; {WITHOUT}; {remedy}"))
         }
         Condition::Ready | Condition::Pairing | Condition::Outrun | Condition::Unproven => (

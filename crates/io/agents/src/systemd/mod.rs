@@ -72,7 +72,7 @@ fn split(name: &str) -> (&str, Option<&'static str>) {
 }
 
 /// The unit name with its suffix. A template has no state, so lookups use the instance `pacemaker`.
-fn full_name(name: &str, is_search: bool) -> String {
+pub fn full_name(name: &str, is_search: bool) -> String {
     let (stem, ending) = split(name);
     let instance = if stem.ends_with('@') && (is_search || ending.is_some()) { "pacemaker" } else { "" };
     format!("{stem}{instance}{}", ending.unwrap_or(".service"))

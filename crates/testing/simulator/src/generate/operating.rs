@@ -49,6 +49,10 @@ pub fn operations(seed: u64, nodes: usize) -> Scenario {
             Task::RollingRestart(_) => (Vec::new(), course * 3),
             _ => (Vec::new(), course),
         };
+        let sequel = match &task {
+            Task::Stop(resource) => Some(Task::Start(resource.clone())),
+            _ => None,
+        };
         let mut add = |at, fault| scenario.faults.push(Moment { at, fault });
         add(start, Fault::Operate(desk.clone(), task));
         for _ in 0..dice.rng.roll(3) {
@@ -61,6 +65,9 @@ pub fn operations(seed: u64, nodes: usize) -> Scenario {
         let repairs =
             [Fault::Mend, Fault::Heal].into_iter().chain(dice.nodes.iter().cloned().map(Fault::Start));
         repairs.for_each(|repair| add(start + REPAIR_AFTER, repair));
+        if let Some(task) = sequel {
+            add(start + UNDRAIN_AFTER, Fault::Operate(desk.clone(), task));
+        }
         for (node, turn) in drained.into_iter().zip(0..) {
             add(
                 start + UNDRAIN_AFTER + Duration::from_secs(100) * turn,
@@ -84,11 +91,13 @@ impl Dice {
 
     fn task(&mut self, desk: &str, resource: String) -> Task {
         let node = self.node();
-        match self.rng.roll(9) {
+        match self.rng.roll(12) {
             0 | 1 => Task::Restart(resource, self.rng.one_in(3).then_some(node)),
             2 | 3 => Task::RollingRestart(resource),
             4 | 5 => Task::Move(resource, self.rng.one_in(2).then_some(node)),
             6 => Task::Drain(node),
+            9 | 10 => Task::Stop(resource),
+            11 => Task::CleanUp(self.rng.one_in(2).then_some(resource)),
             _ => {
                 let mut nodes = vec![node];
                 nodes.extend(Some(self.node()).filter(|next| next != desk && !nodes.contains(next)));

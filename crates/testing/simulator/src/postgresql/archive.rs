@@ -134,7 +134,7 @@ impl World {
         }
     }
 
-    /// The backup tool restores up to the middle of the newest history, and `systole restore` names the node.
+    /// The backup tool restores up to the middle of the newest history, and `systole postgresql restore` names the node.
     pub(super) fn restore_from_archive(&mut self, id: Id) -> Applied {
         let node = self.node(id);
         require(self.nodes().all(|node| !node.is_active()) && self.restorer.is_none())?;

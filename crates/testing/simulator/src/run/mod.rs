@@ -514,8 +514,7 @@ impl Run {
             Fault::Maintenance(on) => {
                 desk.for_each(|node| self.operator.maintain(world, node, on));
                 if on {
-                    world.physics.trace(world.now().instant, checker::Event::Maintenance(true));
-                    self.maintenance_at = Some(self.clock());
+                    self.begin_maintenance();
                 }
             }
             Fault::ShutdownLock => {
@@ -524,8 +523,7 @@ impl Run {
             Fault::SetOption(name, value) => {
                 desk.for_each(|node| self.operator.set_option(world, node, &name, &value));
                 if is_disarming(&name, &value) {
-                    world.physics.trace(world.now().instant, checker::Event::Maintenance(true));
-                    self.maintenance_at = Some(self.clock());
+                    self.begin_maintenance();
                 }
             }
             // Controllers without the connection reject the request.

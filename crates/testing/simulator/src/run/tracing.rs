@@ -50,6 +50,12 @@ impl Run {
         is_sound
     }
 
+    /// Reports that a command is about to begin maintenance mode.
+    pub(super) fn begin_maintenance(&mut self) {
+        self.world.physics.trace(self.world.now().instant, Event::Maintenance(true));
+        self.maintenance_at = Some(self.clock());
+    }
+
     /// Reports the end of maintenance mode once no disk has it. A command to end it may be lost.
     pub(super) fn trace_maintenance(&mut self) {
         let has_ended = self.maintenance_at.is_some_and(|at| at + LATENCY <= self.clock())

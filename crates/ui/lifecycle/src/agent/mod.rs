@@ -8,6 +8,7 @@ mod attributes;
 mod facts;
 pub(crate) mod files;
 mod join;
+pub(crate) mod journal;
 mod orders;
 mod programs;
 mod ring;
@@ -114,6 +115,7 @@ impl Agent {
         match request {
             Request::Lock => reply(self.lock().map_err(|error| format!("cannot lock {LOCK_FILE}: {error}"))),
             Request::Facts { nodes, hosts, paths } => reply(facts::all(&nodes, &hosts, &paths)),
+            Request::Journal(query) => reply(journal::read(&query)),
             Request::Clock => reply(Ok::<_, Fault>(crate::fleet::now_ms())),
             Request::Live => reply(Ok::<_, Fault>(facts::live(&[]))),
             Request::Listen(addresses) => reply(self.ports.listen(&addresses)),

@@ -24,6 +24,8 @@ pub enum Request {
         hosts: Vec<String>,
         paths: Vec<String>,
     },
+    /// Answers with the last `Line`s.
+    Journal(crate::agent::journal::Query),
     /// Answers with the milliseconds since the epoch.
     Clock,
     /// Answers with `Live`.

@@ -43,10 +43,12 @@ impl Fleet {
         Fleet { own_name: Some(own_name), ..Fleet::default() }
     }
 
+    fn is_own(&self, node: &NodeName) -> bool {
+        self.own_name.as_ref() == Some(node) || is_same_host(node, &compat::host_name())
+    }
+
     fn open(&self, node: &NodeName) -> Result<Session, String> {
-        let is_own = self.own_name.as_ref() == Some(node) || is_same_host(node, &compat::host_name());
-        // A name may also come from a node's corosync.conf.
-        Session::open((!is_own).then(|| node_name(node)).transpose()?.as_deref())
+        open(node, self.is_own(node))
     }
 
     /// Opens a session unless there is one, and waits for the node's lock.
@@ -65,6 +67,28 @@ impl Fleet {
     pub fn ask<T: DeserializeOwned>(&mut self, node: &NodeName, request: &Request) -> Result<T, Failure> {
         self.send(node, request)?;
         self.receive(node, request)
+    }
+
+    /// Asks all nodes at once, without their locks: the request must change nothing.
+    pub fn read_all<T: DeserializeOwned + Send>(
+        &self,
+        nodes: &[NodeName],
+        request: &Request,
+    ) -> Vec<Result<T, String>> {
+        let own = Vec::from_iter(nodes.iter().map(|node| (node, self.is_own(node))));
+        std::thread::scope(|scope| {
+            let threads = Vec::from_iter(own.into_iter().map(|(node, is_own)| {
+                scope.spawn(move || {
+                    let mut session = open(node, is_own)?;
+                    session.send(request)?;
+                    session.receive(QUERY_TIMEOUT)?.map_err(|fault| fault.text)
+                })
+            }));
+            threads
+                .into_iter()
+                .map(|it| it.join().unwrap_or_else(|_| Err("its reader has failed".to_owned())))
+                .collect()
+        })
     }
 
     /// Has the nodes work at the same time. All answers are awaited, also after a failure.
@@ -100,6 +124,11 @@ impl Fleet {
         self.disconnect(node);
         Failure::new(ExitCode::ERROR, format_args!("lost the connection to {node}: {why}"))
     }
+}
+
+fn open(node: &NodeName, is_own: bool) -> Result<Session, String> {
+    // A name may also come from a node's corosync.conf.
+    Session::open((!is_own).then(|| node_name(node)).transpose()?.as_deref())
 }
 
 fn lock(mut session: Session, node: &NodeName) -> Result<Session, String> {

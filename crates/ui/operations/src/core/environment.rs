@@ -4,6 +4,7 @@
 use advice::replicated::Question;
 use advice::verdict::Probes;
 use diagnostics::Failure;
+use messages::attrd::Body;
 use messages::inspection::{Answer, Trial};
 use model::{ExitCode, Now};
 use scheduler::Cluster;
@@ -35,6 +36,14 @@ pub trait Environment {
     /// Asks a node to forget this `lrm_resource`. By default no node can be asked.
     fn forget_history(&mut self, _: &Cluster, node: &str, _history: &Element) -> Result<(), Failure> {
         Err(Failure::new(ExitCode::DISCONNECT, format_args!("{node} cannot be asked for a clean-up")))
+    }
+    /// Sends a request to the attribute manager. By default there is none.
+    fn change_attributes(&mut self, _: Body) -> Result<(), Failure> {
+        Err(Failure::new(ExitCode::DISCONNECT, "the attribute manager cannot be asked"))
+    }
+    /// Tells the fencer that a node is off. By default there is none.
+    fn confirm_off(&mut self, _node: &str) -> Result<(), Failure> {
+        Err(Failure::new(ExitCode::DISCONNECT, "the fencer cannot be asked"))
     }
     fn local_node(&self) -> Option<String>;
     /// Returns the last request to end the operation.
@@ -105,4 +114,21 @@ pub enum Event {
         names: Vec<String>,
     },
     Note(String),
+}
+
+impl Event {
+    /// Returns the line that shows it to the user.
+    pub fn line(self) -> Option<String> {
+        match self {
+            Event::Waiting { goal, names } if !names.is_empty() => {
+                Some(format!("Waiting for {} to {goal}", super::listed(names)))
+            }
+            Event::Note(note) => Some(note),
+            Event::Begun
+            | Event::Disabled
+            | Event::Enabled
+            | Event::Waiting { .. }
+            | Event::GaveUp { .. } => None,
+        }
+    }
 }

@@ -9,6 +9,7 @@
 //! Scripts expect `crm_resource --restart` to set `target-role`, and ACLs often let operators write nothing else. That
 //! setting gets a lease of its own, see [`merge::held_role`].
 
+use super::pairs;
 use super::snapshot::{Place, Places};
 pub use merge::held_role::STOPPED;
 use merge::held_role::{Former, HeldRole};
@@ -18,6 +19,8 @@ use xml::Element;
 
 const DIGESTS: [&str; 2] = ["op-digest", "op-restart-digest"];
 const MARK: &str = "restart-";
+
+pub(crate) const STARTED: &str = "Started";
 
 const META_SET: &str = "meta_attributes";
 const TARGET_ROLE: &str = meta::TARGET_ROLE.name();
@@ -78,19 +81,27 @@ pub(crate) fn role_holders(cib: &Element, resource: &str) -> Vec<String> {
 
 /// Returns `cib` with these resources disabled, under the IDs that `crm_resource --set-parameter` would choose.
 pub(crate) fn disabled(cib: &Element, holders: &[String]) -> Element {
+    with_role(cib, holders, STOPPED)
+}
+
+pub(crate) fn with_role(cib: &Element, holders: &[String], role: &str) -> Element {
     edited(cib, holders, &mut |holder| {
         if has_role(holder) {
             let pairs = meta_sets(holder).flat_map(Element::elements_mut);
-            return pairs.filter(|pair| is_role(pair)).for_each(|pair| pair.set_attr("value", STOPPED));
+            return pairs.filter(|pair| is_role(pair)).for_each(|pair| pair.set_attr("value", role));
         }
-        let id = default_set_id(holder);
-        if holder.child_with_id(META_SET, &id).is_none() {
-            holder.push(Element::new(META_SET).with_attr("id", &id));
-        }
-        if let Some(set) = holder.child_with_id_mut(META_SET, &id) {
-            let pair = Element::new("nvpair").with_attr("id", format!("{id}-{TARGET_ROLE}"));
-            set.push(pair.with_attr("name", TARGET_ROLE).with_attr("value", STOPPED));
-        }
+        let set_id = default_set_id(holder);
+        pairs::set(holder, [META_SET, &set_id], TARGET_ROLE, Some(role));
+    })
+}
+
+/// Returns `cib` with a meta-attribute set or deleted for a resource, whose members then inherit it.
+pub(crate) fn with_inherited(cib: &Element, resource: &str, name: &str, value: Option<&str>) -> Element {
+    let members = definition(cib, resource).into_iter().flat_map(Element::descendants);
+    let ids = Vec::from_iter(members.filter(|it| is_resource(it)).filter_map(Element::id).map(str::to_owned));
+    edited(cib, &ids, &mut |holder| {
+        let (set_id, value) = (default_set_id(holder), value.filter(|_| holder.id() == Some(resource)));
+        pairs::set(holder, [META_SET, &set_id], name, value);
     })
 }
 

@@ -3,18 +3,24 @@
 //! [`Environment`], so the same code runs in the worker and in the simulator.
 //!
 //! An operation changes the configuration by *holds*: constraints and node attributes that it has to renew, or the DC
-//! deletes them. Only a restart by `target-role` and the standby of a drained node last without it.
+//! deletes them. Only what the administrator has asked for lasts without it, such as a stop or the standby of a drained node.
 
+mod confirm_off;
 mod departure;
+mod disarm;
 mod drain;
 mod drill;
 mod environment;
 mod expectation;
+mod forget;
 mod handover;
 mod hold;
 mod loose;
+mod maintenance;
 mod marks;
 mod node_restart;
+mod pairs;
+mod postgresql;
 mod preview;
 mod relocate;
 mod replicas;
@@ -23,9 +29,11 @@ mod request;
 mod restart;
 mod rolling;
 mod runner;
+mod settle;
 mod snapshot;
 mod stage;
 mod standby;
+mod switch;
 #[cfg(test)]
 mod tests;
 mod vigil;
@@ -33,7 +41,9 @@ mod wait;
 mod work;
 
 pub use environment::{CommandEnd, Environment, Event, Guard, Interruption, Reading, START, STOP};
+pub use forget::CleanUp;
 pub use marks::STOPPED;
+pub use postgresql::promote::Promotion;
 pub use preview::{Preview, preview};
 pub use request::{Care, Job, Operation, Restart};
 pub use runner::execute;

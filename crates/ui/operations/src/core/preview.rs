@@ -2,13 +2,17 @@
 //! Simulates an operation, one stage after the other.
 
 use super::environment::Environment;
+use super::forget::Traces;
+use super::maintenance::Maintenance;
+use super::postgresql::{promote, restore};
 use super::request::{Job, Operation};
 use super::runner::Runner;
 use super::snapshot::Snapshot;
 use super::stage::{Stage, add_new, add_outcomes, is_caused};
+use super::switch::{Direction, Switch};
 use super::{
-    drain, drill, listed, loose, node_restart, refusal, relocate, replicas, replication, restart, rolling,
-    standby, wait,
+    confirm_off, disarm, drain, drill, listed, loose, node_restart, refusal, relocate, replicas, replication,
+    restart, rolling, standby, wait,
 };
 use advice::plan::Plan;
 use advice::verdict::Kind;
@@ -19,7 +23,11 @@ use std::rc::Rc;
 /// The predicted course of an operation.
 #[derive(Default)]
 pub struct Preview {
-    /// `None` if there is nothing to do.
+    /// The operation to carry out, bound to what this preview shows. `None` if there is nothing to do.
+    pub operation: Option<Operation>,
+    /// Sentences that take the place of a plan.
+    pub findings: Vec<String>,
+    /// `None` if only agents or the fencer act.
     pub plan: Option<Plan>,
     /// The resources that are interrupted although the user has not named them or their node.
     pub collateral: BTreeSet<String>,
@@ -34,11 +42,54 @@ pub struct Preview {
     pub refusal: Option<Failure>,
 }
 
-/// Simulates a job. Waits for outstanding probes first.
+/// Predicts a job, and changes nothing.
 pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, Failure> {
-    let snapshot = Rc::new(wait::known_state(&mut Runner::new(job, 0, environment))?);
-    let mut preview = Preview::default();
+    let (runner, operation) = (&mut Runner::new(job, 0, environment), job.operation.clone());
+    Ok(match &job.operation {
+        Operation::Settle { .. } | Operation::WithdrawConsent { .. } => Preview::of(operation, None),
+        Operation::ConfirmOff { node } => match confirm_off::risk(&runner.snapshot()?, node)? {
+            None => Preview::default(),
+            risk => Preview::of(operation, risk),
+        },
+        Operation::Disarm { .. } => {
+            Preview::of(operation, disarm::check_disarming(&runner.snapshot()?.cluster)?)
+        }
+        Operation::Arm => match runner.snapshot()?.cluster {
+            cluster if cluster.options.disarmed.is_none() => Preview::default(),
+            cluster => Preview::of(operation, disarm::check_arming(&cluster)?),
+        },
+        Operation::Promote(request) => promote::preview(runner, request)?,
+        Operation::Restore { resource, node } => {
+            Preview::of(operation, Some(restore::check(&runner.snapshot()?, resource, node)?))
+        }
+        // These are the way out of a probe that cannot end, so they wait for none.
+        Operation::Maintenance { .. } | Operation::CleanUp(_) => {
+            simulate(job, runner.snapshot()?, environment)?
+        }
+        _ => simulate(job, wait::known_state(runner)?, environment)?,
+    })
+}
+
+fn simulate(job: &Job, snapshot: Snapshot, environment: &mut dyn Environment) -> Result<Preview, Failure> {
+    let (snapshot, mut preview) = (Rc::new(snapshot), Preview::default());
     let stage = match &job.operation {
+        Operation::Start { resources } => {
+            Switch::new(&snapshot, Direction::Start, resources)?.stage(&snapshot)
+        }
+        Operation::Stop { resources } => Switch::new(&snapshot, Direction::Stop, resources)?.stage(&snapshot),
+        Operation::Maintenance { name, is_on } => {
+            let maintenance = Maintenance::new(&snapshot, name.as_deref(), *is_on)?;
+            preview.notes.extend(maintenance.remaining(&snapshot));
+            maintenance.stage(&snapshot)
+        }
+        Operation::CleanUp(request) => Traces::find(&snapshot, request)?.stage(&snapshot)?,
+        Operation::Settle { .. }
+        | Operation::ConfirmOff { .. }
+        | Operation::Disarm { .. }
+        | Operation::Arm
+        | Operation::Promote(_)
+        | Operation::WithdrawConsent { .. }
+        | Operation::Restore { .. } => None,
         Operation::Restart(request) => Some(restart::prepare(&snapshot, request)?.stage),
         Operation::RollingRestart { resource } => {
             preview.refusal = rolling::check_instances(&snapshot, resource).err();
@@ -108,6 +159,7 @@ pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, 
         }
     }
     if let Some(plan) = &mut preview.plan {
+        preview.operation = Some(job.operation.clone());
         preview.loose = loose::beyond(plan, &snapshot);
         let clause =
             format!("{} may be interrupted too, depending on what the agents report", listed(&preview.loose));
@@ -117,6 +169,11 @@ pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, 
 }
 
 impl Preview {
+    /// For an operation without a plan.
+    pub(super) fn of(operation: Operation, risk: Option<String>) -> Preview {
+        Preview { operation: Some(operation), risks: Vec::from_iter(risk), ..Preview::default() }
+    }
+
     /// Adds a stage that begins at `before`, and returns the state at its end.
     fn add(&mut self, before: &Snapshot, stage: Stage) -> Rc<Snapshot> {
         let (plan, after) = stage.plan(before);
@@ -125,7 +182,10 @@ impl Preview {
             .extend(interrupted().map(|it| it.resource.clone()).filter(|it| !stage.named.contains(it)));
         let held = stage.settled();
         for root in interrupted().filter_map(|it| before.root_named(&it.resource)).collect::<BTreeSet<_>>() {
-            self.add_replication_risks(before, &held, root);
+            // No replica takes over from a database that is meant to stop.
+            if !stage.is_stop || !held.hosts(root, false).is_empty() {
+                self.add_replication_risks(before, &held, root);
+            }
         }
         self.notes.extend(stage.notes.into_iter().chain(stage.risks.clone()));
         self.risks.extend(
@@ -164,7 +224,7 @@ impl Preview {
                 let risk = format!("{root} will fail to start again on {}", demoted.host);
                 self.notes.push(format!(
                     "{risk}: its agent leaves {file} there. Bring that copy up to date, delete the file, and run \
-                     'crm_resource --cleanup --resource {root}'"
+                     'systole cleanup {root}'"
                 ));
                 self.risks.push(risk);
             }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The operations, and their form in the message to the worker.
+//! The operations, as the worker gets them.
 
+use super::{CleanUp, Promotion};
+use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use xml::Element;
 
 /// The precautions of a restart.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Care {
     /// The restart hands a promoted role over, ends at the first failure, and waits for monitors and replicas.
     #[default]
@@ -14,7 +15,7 @@ pub enum Care {
     AsPacemaker,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Restart {
     pub resource: String,
     /// Restricts a clone or bundle to its instances on this node.
@@ -26,8 +27,41 @@ pub struct Restart {
     pub role_holders: Vec<String>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Operation {
+    Start {
+        resources: Vec<String>,
+    },
+    Stop {
+        resources: Vec<String>,
+    },
+    /// Waits until the cluster has acted on a change. Fails if one of these resources should run, and does not.
+    Settle {
+        resources: Vec<String>,
+    },
+    /// `name` is a node or a resource; `None` is the cluster.
+    Maintenance {
+        name: Option<String>,
+        is_on: bool,
+    },
+    CleanUp(CleanUp),
+    ConfirmOff {
+        node: String,
+    },
+    Disarm {
+        duration_s: u32,
+    },
+    Arm,
+    Promote(Promotion),
+    /// Ends the replay of the archive that an earlier `Promote` has begun.
+    WithdrawConsent {
+        resource: String,
+        node: String,
+    },
+    Restore {
+        resource: String,
+        node: String,
+    },
     Restart(Restart),
     /// Restarts a resource on one node after the other.
     RollingRestart {
@@ -60,7 +94,7 @@ pub enum Operation {
     },
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Job {
     pub operation: Operation,
     /// The longest time without progress; `None` derives it from the resources' timeouts.
@@ -75,73 +109,20 @@ impl Job {
             Operation::Restart(_) | Operation::RollingRestart { .. } | Operation::Move { .. } => {
                 "crm_resource"
             }
+            Operation::Start { .. } => "systole-start",
+            Operation::Stop { .. } => "systole-stop",
+            Operation::Disarm { .. } | Operation::Arm => "systole-disarm",
+            Operation::Settle { .. }
+            | Operation::CleanUp(_)
+            | Operation::ConfirmOff { .. }
+            | Operation::Promote(_)
+            | Operation::WithdrawConsent { .. }
+            | Operation::Restore { .. } => "systole",
             Operation::Drill { .. }
+            | Operation::Maintenance { .. }
             | Operation::Drain { .. }
             | Operation::Undrain { .. }
             | Operation::RestartNodes { .. } => "crm_attribute",
         }
-    }
-
-    pub(crate) fn to_xml(&self) -> Element {
-        let element = |tag: &'static str, attributes: &[(&'static str, Option<&String>)]| {
-            let mut element = Element::new(tag);
-            attributes.iter().for_each(|&(name, value)| element.set_attr_opt(name, value));
-            element
-        };
-        let mut job = match &self.operation {
-            Operation::Restart(Restart { resource, node, is_demotion, care, role_holders }) => {
-                element("restart", &[("resource", Some(resource)), ("node", node.as_ref())])
-                    .with_attr("demotion", is_demotion)
-                    .with_attr("full-care", *care == Care::Full)
-                    .with_children(role_holders.iter().map(|id| element("holder", &[("name", Some(id))])))
-            }
-            Operation::RollingRestart { resource } => {
-                element("rolling-restart", &[("resource", Some(resource))])
-            }
-            Operation::Move { resource, to, from, force } => {
-                element("move", &[("resource", Some(resource)), ("to", to.as_ref()), ("from", from.as_ref())])
-                    .with_attr("force", force)
-            }
-            Operation::Drill { names } => element("drill", &[])
-                .with_children(names.iter().map(|name| element("subject", &[("name", Some(name))]))),
-            Operation::Drain { node, force } => {
-                element("drain", &[("node", Some(node))]).with_attr("force", force)
-            }
-            Operation::Undrain { node } => element("undrain", &[("node", Some(node))]),
-            Operation::RestartNodes { nodes, command, force } => {
-                element("restart-nodes", &[("command", Some(command))])
-                    .with_attr("force", force)
-                    .with_children(nodes.iter().map(|node| element("node", &[("name", Some(node))])))
-            }
-        };
-        job.set_attr_opt("timeout-ms", self.timeout.map(|timeout| timeout.as_millis()));
-        job
-    }
-
-    pub(crate) fn from_xml(job: &Element) -> Option<Job> {
-        let text = |name| job.attr(name).map(str::to_owned);
-        let flag = |name| job.attr(name) == Some("true");
-        let names = || job.elements().filter_map(|child| child.attr("name")).map(str::to_owned).collect();
-        let force = flag("force");
-        let operation = match job.name() {
-            "restart" => Operation::Restart(Restart {
-                resource: text("resource")?,
-                node: text("node"),
-                is_demotion: flag("demotion"),
-                care: if flag("full-care") { Care::Full } else { Care::AsPacemaker },
-                role_holders: names(),
-            }),
-            "rolling-restart" => Operation::RollingRestart { resource: text("resource")? },
-            "move" => {
-                Operation::Move { resource: text("resource")?, to: text("to"), from: text("from"), force }
-            }
-            "drill" => Operation::Drill { names: names() },
-            "drain" => Operation::Drain { node: text("node")?, force },
-            "undrain" => Operation::Undrain { node: text("node")? },
-            "restart-nodes" => Operation::RestartNodes { nodes: names(), command: text("command")?, force },
-            _ => return None,
-        };
-        let timeout = job.attr("timeout-ms").and_then(|ms| ms.parse().ok()).map(Duration::from_millis);
-        Some(Job { operation, timeout })
     }
 }

@@ -3,11 +3,16 @@
 
 use super::environment::{Environment, Event, Guard};
 use super::hold::{self, Hold, Holds};
+use super::postgresql::{promote, restore};
 use super::request::{Job, Operation};
 use super::snapshot::Snapshot;
+use super::switch::{self, Direction};
 use super::vigil::Vigil;
 use super::wait::POLL_INTERVAL;
-use super::{drain, drill, marks, node_restart, relocate, replication, restart, rolling};
+use super::{
+    confirm_off, disarm, drain, drill, forget, maintenance, marks, node_restart, relocate, replication,
+    restart, rolling, settle,
+};
 use diagnostics::Failure;
 use model::{ExitCode, Instant};
 use std::collections::BTreeSet;
@@ -56,6 +61,17 @@ pub fn execute(job: &Job, number: u32, environment: &mut dyn Environment) -> Res
     let _ = environment.write(&cib, &hold::without_expired(&cib, now), Guard::Nothing);
     let runner = &mut Runner::new(job, number, environment);
     let result = match &job.operation {
+        Operation::Start { resources } => switch::run(runner, Direction::Start, resources),
+        Operation::Stop { resources } => switch::run(runner, Direction::Stop, resources),
+        Operation::Settle { resources } => settle::run(runner, resources),
+        Operation::Maintenance { name, is_on } => maintenance::run(runner, name.as_deref(), *is_on),
+        Operation::CleanUp(request) => forget::run(runner, request),
+        Operation::ConfirmOff { node } => confirm_off::run(runner, node),
+        Operation::Disarm { duration_s } => disarm::disarm(runner, *duration_s),
+        Operation::Arm => disarm::arm(runner),
+        Operation::Promote(request) => promote::run(runner, request),
+        Operation::WithdrawConsent { resource, node } => promote::withdraw(runner, resource, node),
+        Operation::Restore { resource, node } => restore::run(runner, resource, node),
         Operation::Restart(request) => restart::run(runner, request),
         Operation::RollingRestart { resource } => rolling::restart_instances(runner, resource),
         Operation::Move { resource, to, from, force } => {
@@ -97,6 +113,8 @@ impl<'a> Runner<'a> {
             Operation::Move { .. } | Operation::Drill { .. } => "move",
             Operation::Drain { .. } | Operation::Undrain { .. } => "drain",
             Operation::RestartNodes { .. } => "update",
+            // The others have no holds.
+            _ => "other",
         };
         let holds = Holds::none(&format!("{kind}-{:x}-{number:x}", environment.now().wall.secs));
         Runner {
@@ -154,6 +172,11 @@ impl<'a> Runner<'a> {
 
     pub const fn holds(&self) -> &Holds {
         &self.holds
+    }
+
+    /// Returns the top-level resources whose failure ends the operation.
+    pub fn watched(&self) -> BTreeSet<String> {
+        self.vigil.as_ref().map(|vigil| vigil.roots().clone()).unwrap_or_default()
     }
 
     pub const fn vigil(&self) -> Option<&Vigil> {

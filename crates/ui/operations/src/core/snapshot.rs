@@ -35,6 +35,35 @@ pub(crate) struct Place {
 
 pub(crate) type Places = BTreeSet<Place>;
 
+/// A configured resource that the administrator has named.
+pub(crate) struct Selection {
+    /// The ID in the configuration. A clone or bundle stands for the resource in it.
+    pub id: String,
+    pub root: String,
+    /// The names of its primitives, as in a [`Place`].
+    pub primitives: BTreeSet<String>,
+}
+
+impl Selection {
+    /// Returns the resource itself or, below a clone, each of its instances.
+    pub fn resources(&self, snapshot: &Snapshot) -> impl Iterator<Item = ResourceId> {
+        let cluster = &snapshot.cluster;
+        let (mut found, mut open) = (Vec::new(), Vec::from_iter(cluster.resource_named(&self.root)));
+        while let Some(id) = open.pop() {
+            match cluster.resource(id) {
+                resource if base_name(&resource.id) == self.id => found.push(id),
+                resource => open.extend(&resource.children),
+            }
+        }
+        found.into_iter()
+    }
+
+    /// Returns its primitives.
+    pub fn parts(&self, snapshot: &Snapshot) -> impl Iterator<Item = ResourceId> {
+        self.resources(snapshot).flat_map(|id| advice::health::primitives(&snapshot.cluster, id))
+    }
+}
+
 #[derive(Clone)]
 pub(crate) struct Snapshot {
     /// The CIB as read, for changes. `cluster.cib` is upgraded, for simulations.
@@ -245,6 +274,20 @@ impl Snapshot {
                 self.cluster.resources.iter().map(|resource| base_name(&resource.id)).collect();
             unknown("Resource", name, &known)
         })
+    }
+
+    pub fn select(&self, name: &str) -> Result<Selection, Failure> {
+        let (cluster, mut id) = (&self.cluster, self.resource(name)?);
+        while let Some(parent) =
+            cluster.resource(id).parent.filter(|it| cluster.resource(*it).variant != Variant::Group)
+        {
+            id = parent;
+        }
+        let [id, root] = [id, cluster.root_of(id)].map(|it| base_name(&cluster.resource(it).id).to_owned());
+        let mut selection = Selection { id, root, primitives: BTreeSet::new() };
+        selection.primitives =
+            selection.parts(self).map(|it| primitive_name(cluster.resource(it)).to_owned()).collect();
+        Ok(selection)
     }
 
     /// Returns a node's name as the cluster spells it.

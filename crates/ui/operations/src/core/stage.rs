@@ -20,6 +20,8 @@ pub(crate) struct Stage {
     pub holds: Vec<Hold>,
     /// The step starts the resources again that it stops.
     pub is_restart: bool,
+    /// The user wants the named resources to stay stopped.
+    pub is_stop: bool,
     /// The primitives that the user expects to be interrupted.
     pub named: BTreeSet<String>,
     pub notes: Vec<String>,
@@ -74,7 +76,19 @@ impl Stage {
         let now = snapshot.cluster.now;
         let change = Change::new(&snapshot.cluster.cib, with_holds(&snapshot.cluster.cib, &holds, now));
         let (later, named, notes, risks) = Default::default();
-        Stage { holds, change, later, is_restart: false, named, notes, risks, refusal: None, cause, now }
+        Stage {
+            holds,
+            change,
+            later,
+            is_restart: false,
+            is_stop: false,
+            named,
+            notes,
+            risks,
+            refusal: None,
+            cause,
+            now,
+        }
     }
 
     /// Extends the plan by a phase with these holds in place of the last.

@@ -7,14 +7,14 @@ use super::runner::Runner;
 use super::snapshot::Snapshot;
 use super::{listed, refusal, replicas, replication};
 use diagnostics::Failure;
-use model::ExitCode;
 use model::flaw::{self, Flaw};
 use model::unit::SETTLING_TIME;
+use model::{ExitCode, Instant};
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
-/// The shortest time between two queries.
+/// The usual time between two queries.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A step has failed if the cluster is idle for this long. Covers the delay of node attributes.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -72,6 +72,7 @@ impl<'a> Wait<'a> {
         let timeout =
             runner.timeout.unwrap_or_else(|| self.from.longest_timeout() + scoring + TIMEOUT_MARGIN);
         let (mut progressed, mut busy, mut reached) = (runner.now(), runner.now(), None);
+        let begun = runner.now();
         let mut fewest = if names.is_empty() { usize::MAX } else { names.len() };
         let mut seen = BTreeSet::from([fingerprint(self.from)]);
         let reason = loop {
@@ -115,9 +116,7 @@ impl<'a> Wait<'a> {
             if reached.is_none() && runner.now().since(progressed) > timeout.saturating_add(self.steady) {
                 break format!("no progress for {} s{error}", timeout.as_secs());
             }
-            // A large CIB takes long to read, and the cluster needs the CPU.
-            let pause = runner.now().since(began).clamp(POLL_INTERVAL, IDLE_TIMEOUT / 4);
-            runner.environment.sleep(pause);
+            pause(runner, begun, began);
         };
         let subject = if names.is_empty() { "the cluster".to_owned() } else { listed(&names) };
         let text = format!("gave up waiting for {subject} to {goal}: {reason}");
@@ -161,7 +160,7 @@ pub(crate) fn unsettled(expectation: &Expectation, snapshot: &Snapshot) -> Vec<S
 
 /// Waits until an expectation is met, the first monitors agree, and the cluster has no other plans.
 fn confirm(runner: &mut Runner<'_>, from: &Snapshot, expectation: &Expectation) -> Result<Snapshot, Failure> {
-    let watched = runner.vigil().map(|vigil| vigil.roots().clone()).unwrap_or_default();
+    let watched = runner.watched();
     let steady = if from.has_units(&expectation.roots()) { UNIT_STEADY } else { Duration::ZERO };
     Wait::new("settle", from).silent().steady_for(steady).until(runner, |snapshot| {
         let mut unmet = &watched & &snapshot.work().busy;
@@ -197,18 +196,55 @@ pub(crate) fn linger(
     roots: &BTreeSet<String>,
     is_reached: impl Fn(&Snapshot) -> bool,
 ) -> Result<Snapshot, Failure> {
-    let since = runner.now();
+    let patience = replicas::monitor_interval(&runner.snapshot()?, roots) * 2 + IDLE_TIMEOUT / 2;
+    let (Ok(last) | Err(last)) = poll(runner, patience, |runner, snapshot| {
+        runner.check_unplanned(snapshot)?;
+        runner.keep_holds(snapshot)?;
+        Ok(Seen::reached_if(is_reached(snapshot)))
+    })?;
+    Ok(last)
+}
+
+/// What a snapshot shows of a goal.
+pub(crate) enum Seen {
+    Reached,
+    /// Somebody works on it, so the time begins again.
+    Progress,
+    Nothing,
+}
+
+impl Seen {
+    pub const fn reached_if(is_reached: bool) -> Seen {
+        if is_reached { Seen::Reached } else { Seen::Nothing }
+    }
+}
+
+/// Waits for a goal that daemons or agents reach without any action of the scheduler. Returns the state that shows it, or as `Err`
+/// the last one after `patience` without progress.
+pub(crate) fn poll(
+    runner: &mut Runner<'_>,
+    patience: Duration,
+    mut look: impl FnMut(&mut Runner<'_>, &Snapshot) -> Result<Seen, Failure>,
+) -> Result<Result<Snapshot, Snapshot>, Failure> {
+    let (begun, mut progressed) = (runner.now(), runner.now());
     loop {
-        let snapshot = runner.snapshot()?;
-        runner.check_unplanned(&snapshot)?;
-        runner.keep_holds(&snapshot)?;
-        let patience = replicas::monitor_interval(&snapshot, roots) * 2 + IDLE_TIMEOUT / 2;
-        if is_reached(&snapshot) || runner.now().since(since) > patience {
-            return Ok(snapshot);
+        let (asked, snapshot) = (runner.now(), runner.snapshot()?);
+        match look(runner, &snapshot)? {
+            Seen::Reached => return Ok(Ok(snapshot)),
+            Seen::Progress => progressed = asked,
+            Seen::Nothing if asked.since(progressed) > patience => return Ok(Err(snapshot)),
+            Seen::Nothing => {}
         }
         runner.check_cancelled()?;
-        runner.environment.sleep(POLL_INTERVAL * 2);
+        pause(runner, begun, asked);
     }
+}
+
+/// Sleeps between the queries of a wait. Most end soon. A large CIB takes long to read, and the cluster needs the CPU.
+fn pause(runner: &mut Runner<'_>, begun: Instant, asked: Instant) {
+    let shortest = (asked.since(begun) / 4).clamp(POLL_INTERVAL / 20, POLL_INTERVAL);
+    let pause = runner.now().since(asked).clamp(shortest, IDLE_TIMEOUT / 4);
+    runner.environment.sleep(pause);
 }
 
 /// Ends an operation: confirms its result without the holds, and names the replicas that are left unfit.

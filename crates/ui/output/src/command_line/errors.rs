@@ -25,6 +25,7 @@ pub(super) fn words(error: &Error, args: &[OsString], command: &Command) -> Stri
         _ => "",
     };
     match error.kind() {
+        ErrorKind::UnknownArgument if !named.starts_with('-') => format!("unexpected argument '{named}'"),
         ErrorKind::UnknownArgument => format!("Unknown option {}", as_typed(named, args)),
         // A flag that was given a value.
         ErrorKind::TooManyValues => {
@@ -32,6 +33,19 @@ pub(super) fn words(error: &Error, args: &[OsString], command: &Command) -> Stri
         }
         ErrorKind::InvalidValue if value.is_empty() => {
             format!("Missing argument for {}", spelling(named, args, command))
+        }
+        // Only our own commands have such arguments.
+        ErrorKind::InvalidValue if !named.starts_with('-') => {
+            let known = match error.get(ContextKind::ValidValue) {
+                Some(ContextValue::Strings(known)) => Vec::from_iter(known.iter().map(String::as_str)),
+                _ => Vec::new(),
+            };
+            names::unknown(
+                &named.trim_matches(['[', ']', '<', '>']).to_lowercase(),
+                value,
+                &known,
+                known.join(", "),
+            )
         }
         ErrorKind::InvalidValue => {
             format!("Invalid value '{value}' for option '{}'", spelling(named, args, command))

@@ -34,6 +34,9 @@ pub struct CommonOptions {
     /// Specify output format as one of: text (default), xml, json, none
     #[arg(long, value_name = "FORMAT", help_heading = "Output Options")]
     output_as: Option<String>,
+    /// Print JSON, like --output-as=json
+    #[arg(long, hide = true)]
+    json: bool,
     /// Specify file name for output (or "-" for stdout)
     #[arg(long, value_name = "DEST", help_heading = "Output Options")]
     output_to: Option<PathBuf>,
@@ -59,7 +62,7 @@ impl CommonOptions {
 
     /// Returns the unvalidated value of `--output-as`.
     pub fn format(&self) -> Option<&str> {
-        self.output_as.as_deref()
+        if self.json { Some("json") } else { self.output_as.as_deref() }
     }
 
     /// Returns the output file; `None` for standard output.
@@ -175,6 +178,9 @@ pub fn definition<T: Tool>() -> clap::Command {
             'h' => help.short_alias('?'),
             other => help.short(other),
         });
+    if T::CALL != T::NAME {
+        command = command.mut_arg("json", |json| json.hide(false));
+    }
     for (id, words) in T::WORDS {
         command = command.mut_arg(id, |arg| arg.help(*words));
     }
@@ -336,7 +342,7 @@ fn refused<T: Tool>(err: &mut dyn Write, code: ExitCode, text: &str) -> ExitCode
 
 /// Selects the output format and creates the output file, if any.
 fn destination(common: &CommonOptions, has_pages: bool) -> Result<(Format, Option<BufWriter<File>>), String> {
-    let wanted = common.output_as.as_deref().unwrap_or("text");
+    let wanted = common.format().unwrap_or("text");
     let unknown = || {
         let page = if has_pages { ", html" } else { "" };
         format!(

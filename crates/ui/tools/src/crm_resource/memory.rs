@@ -9,8 +9,7 @@ use crate::controller::{Controller, REPLY_TIMEOUT};
 use cib_client::attributes;
 use diagnostics::Failure;
 use messages::attrd::{Body, ClearFailure};
-use model::{CompatLevel, ExecStatus, ExitCode, OcfCode};
-use node_state::OpRecord;
+use model::{CompatLevel, ExitCode};
 use output::Output;
 use scheduler::{NodeId, NodeKind, ResourceId, Variant};
 use std::time::Instant;
@@ -137,8 +136,7 @@ pub(super) fn resource_request(
     primitive.set_attr("class", &agent.class);
     primitive.set_attr_opt("provider", agent.provider.as_ref());
     primitive.set_attr("type", &agent.name);
-    // Controllers log each request's transition key, so supply a placeholder.
-    let key = format!("0:{}:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx", std::process::id());
+    let key = messages::controller::key_of_tool(std::process::id());
     let parameters = Element::new("attributes")
         .with_attr("crm_feature_set", CompatLevel::NEWEST.feature_set())
         .with_attr("CRM_meta_timeout", 60_000);
@@ -147,19 +145,6 @@ pub(super) fn resource_request(
         .with_attr("on_node", site.node_name(node))
         .with_child(primitive)
         .with_child(parameters))
-}
-
-/// The error in a controller's reply, which has the form of an operation's result.
-fn refusal(payload: &Element) -> Option<Failure> {
-    let result = payload.descendants().find(|element| element.name() == "lrm_rsc_op")?;
-    if OpRecord(result).status()? != ExecStatus::Error {
-        return None;
-    }
-    let is_denied = OpRecord(result).rc() == Some(OcfCode::INSUFFICIENT_PRIV);
-    let code = if is_denied { ExitCode::INSUFFICIENT_PRIV } else { ExitCode::ERROR };
-    let reason = result.attr("exit-reason").filter(|reason| !reason.is_empty());
-    let reason = reason.map_or_else(|| code.to_string(), str::to_owned);
-    Some(Failure::new(code, format_args!("The controller refused the request: {reason}")))
 }
 
 /// Waits until every request has had its reply.
@@ -179,7 +164,7 @@ pub(super) fn await_replies(controller: &mut Controller, out: &mut Output<'_>) -
             let text = format!("Aborting because no messages received in {seconds} seconds");
             return Err(Failure::new(ExitCode::TIMEOUT, text));
         };
-        if let Some(refusal) = reply.payload.as_ref().and_then(refusal) {
+        if let Some(refusal) = reply.payload.as_ref().and_then(::operations::controller_refusal) {
             return Err(refusal);
         }
         out.info(if controller.expected() == 0 { "... got reply (done)" } else { "... got reply" })?;

@@ -44,7 +44,7 @@ pub(super) const RULES: &[Rule] = &[
         name: "stopped-resource",
         severity: Severity::Notice,
         consequence: "the resource and its dependents stay stopped",
-        remedy: "run 'crm_resource --resource RESOURCE --meta --delete-parameter target-role' to start it",
+        remedy: "run 'systole start RESOURCE' to start it",
         check: stopped,
     },
     Rule {
@@ -52,7 +52,7 @@ pub(super) const RULES: &[Rule] = &[
         name: "node-out-of-service",
         severity: Severity::Notice,
         consequence: "resources cannot fail over to the node, which reduces redundancy",
-        remedy: "run 'crm_standby --node NODE --delete', or take the node out of maintenance mode",
+        remedy: "run 'systole node undrain NODE', or 'systole maintenance off NODE'",
         check: node_out,
     },
     Rule {

@@ -45,7 +45,7 @@ impl Stage {
             Action::Force => {
                 self.scene.forced_at = Some(trace::now());
                 self.cluster.testbed.note(&[node, "forced"]);
-                self.command(&format!("systole promote db-clone {node} --accept-loss --yes"))
+                self.command(&format!("systole postgresql promote db-clone {node} --accept-loss --yes"))
             }
             Action::Fenced => self.until_fenced(node),
             Action::Awaits => self.expect_no_promotion(nodes),

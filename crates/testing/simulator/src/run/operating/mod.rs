@@ -29,6 +29,8 @@ pub(super) struct Agenda<'s> {
     count: u32,
     /// The nodes that may be left in standby.
     drained: BTreeSet<String>,
+    /// The resources that may be left stopped.
+    stopped: BTreeSet<String>,
     /// The nodes whose update has not succeeded, each with the number of facts at its beginning.
     updating: BTreeMap<String, usize>,
 }
@@ -40,7 +42,13 @@ fn violate(run: &mut Run, check: &'static str, text: String) {
 
 impl<'s> Agenda<'s> {
     pub fn new(moments: &'s [Moment]) -> Agenda<'s> {
-        Agenda { moments, count: 0, drained: BTreeSet::new(), updating: BTreeMap::new() }
+        Agenda {
+            moments,
+            count: 0,
+            stopped: BTreeSet::new(),
+            drained: BTreeSet::new(),
+            updating: BTreeMap::new(),
+        }
     }
 
     pub fn next(&mut self) -> Option<&'s Moment> {
@@ -51,6 +59,7 @@ impl<'s> Agenda<'s> {
     pub fn operate(&mut self, run: &mut Run, desk: &str, task: &Task) {
         self.count += 1;
         match task {
+            Task::Stop(resource) => _ = self.stopped.insert(resource.clone()),
             Task::Undrain(node) => self.end_update(run, node),
             Task::Drain(node) => _ = self.drained.insert(node.clone()),
             Task::Update(_, nodes) => self.drained.extend(nodes.iter().cloned()),
@@ -142,7 +151,7 @@ impl<'s> Agenda<'s> {
         }
     }
 
-    /// Checks what the operations have left, and returns the drained nodes to service.
+    /// Checks what the operations have left, and returns the drained nodes and the stopped resources to service.
     pub fn finish(mut self, run: &mut Run) {
         if self.count == 0 {
             return;
@@ -154,6 +163,10 @@ impl<'s> Agenda<'s> {
         for node in self.drained.clone() {
             self.operate(run, &node, &Task::Undrain(node.clone()));
         }
+        for resource in self.stopped.clone() {
+            let desk = run.names[0].clone();
+            self.operate(run, &desk, &Task::Start(resource));
+        }
     }
 }
 
@@ -162,10 +175,10 @@ fn carry_out(worker: &mut Worker<'_, '_>, number: u32) -> Result<(), Failure> {
     let preview = operations::core::preview(&job, worker)?;
     preview.refusal.map_or(Ok(()), Err)?;
     worker.promise = Promise::new(worker.run, worker.task);
-    let Some(plan) = preview.plan else { return Ok(()) };
-    let interrupted = plan.outcomes.into_iter().filter(|outcome| {
+    let Some(operation) = preview.operation else { return Ok(()) };
+    let interrupted = preview.plan.into_iter().flat_map(|plan| plan.outcomes).filter(|outcome| {
         outcome.effect.interrupts() || (!outcome.from.is_empty() && outcome.from != outcome.to)
     });
     worker.planned = interrupted.map(|outcome| outcome.resource).chain(preview.loose).collect();
-    operations::core::execute(&job, number, worker)
+    operations::core::execute(&operations::Job { operation, ..job }, number, worker)
 }

@@ -57,6 +57,16 @@ impl Promise {
         let most = if self.was_calm { usize::MAX } else { 1 };
         let short = |id: &String| is_short(id, most).then(|| format!("{id} lacks an instance or its role"));
         match &self.task {
+            Task::Stop(id) => hosts(run, id)[0].first().map(|node| format!("{id} runs on {node}")),
+            Task::Start(id) => {
+                let [running, promoted] = hosts(run, id);
+                let lacks_role = promoted.is_empty() && run.workload.wanted.get(id)?.promoted > 0;
+                ((running.is_empty() || lacks_role) && !has_just_failed(id))
+                    .then(|| format!("{id} does not serve"))
+            }
+            Task::CleanUp(_) | Task::Maintain(_) | Task::ConfirmOff(_) => {
+                self.before.keys().filter(|_| self.was_calm).find_map(short)
+            }
             Task::Restart(id, _) | Task::RollingRestart(id) => {
                 let only = if let Task::Restart(_, node) = &self.task { node.as_ref() } else { None };
                 let mut nodes =

@@ -7,10 +7,13 @@ use crate::fault::Fault;
 use crate::machines::What;
 use crate::task::Task;
 use diagnostics::Failure;
+use messages::attrd::{self, Body};
 use messages::cib::{Command, Reply, option, register};
+use messages::controller::Envelope;
 use messages::core::Service;
-use model::{ExitCode, LegacyRc, Now};
+use model::{CompatLevel, ExitCode, LegacyRc, Now};
 use operations::core::{CommandEnd, Environment, Event, Guard, Interruption, Reading};
+use scheduler::Cluster;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use xml::Element;
@@ -143,6 +146,16 @@ impl<'r, 's> Worker<'r, 's> {
         };
     }
 
+    /// Sends a request whose effect shows in the CIB.
+    fn tell(&mut self, service: Service, message: Element) -> Result<(), Failure> {
+        let (now, is_dead, world) = (self.run.world.now().instant, self.is_dead(), &mut self.run.world);
+        world.physics.trace(now, checker::Event::Refresh);
+        world.physics.trace(now, checker::Event::Change);
+        let sent = if is_dead { None } else { world.tell(self.desk, service, message) };
+        self.pass(Duration::from_millis(2));
+        sent.map(drop).ok_or_else(|| Failure::new(ExitCode::DISCONNECT, "the daemon does not answer"))
+    }
+
     fn call(&mut self, command: &Command) -> Result<Reply, Failure> {
         let lost = || Failure::new(ExitCode::DISCONNECT, "the CIB manager does not answer");
         // This code is not retried, which ends the operation soon.
@@ -192,6 +205,9 @@ impl Environment for Worker<'_, '_> {
             patch.insert(0, operations::patch_versions(cib::Version::of(old)));
         }
         self.run.world.physics.trace(self.run.world.now().instant, checker::Event::Change);
+        if *self.task == Task::Maintain(true) && !self.is_dead() {
+            self.run.begin_maintenance();
+        }
         match self.call(&Command::new(cib::Operation::ApplyPatch.as_str(), 1, option::SYNC).data(patch))?.rc {
             LegacyRc::OK => Ok(true),
             LegacyRc::OLD_DATA | LegacyRc::DIFF_RESYNC => Ok(false),
@@ -201,6 +217,26 @@ impl Environment for Worker<'_, '_> {
 
     fn is_live(&self) -> bool {
         true
+    }
+
+    fn change_attributes(&mut self, body: Body) -> Result<(), Failure> {
+        self.tell(Service::Attrd, attrd::Message::new("operator", body).to_xml("operator"))
+    }
+
+    fn forget_history(&mut self, _: &Cluster, node: &str, history: &Element) -> Result<(), Failure> {
+        let mut primitive = Element::new("primitive");
+        ["id", "class", "provider", "type"]
+            .into_iter()
+            .for_each(|it| primitive.set_attr_opt(it, history.attr(it)));
+        let request = Envelope::forget_history("operator", 1, primitive, node, node);
+        self.tell(Service::Controld, request.to_xml("operator", CompatLevel::NEWEST.feature_set()))
+    }
+
+    fn confirm_off(&mut self, node: &str) -> Result<(), Failure> {
+        if !self.is_dead() {
+            self.run.apply(&Fault::Confirm(self.desk.to_owned(), node.to_owned()));
+        }
+        Ok(())
     }
 
     fn local_node(&self) -> Option<String> {
