@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The three-way merge of `<configuration>` sections, and which of their settings are [`state`] or [`secrets`].
+//! The three-way merge of `<configuration>` sections, and which of their settings are [`state`], [`secrets`] or [`safeguards`].
 //! The crate does no I/O.
 //!
 //! Elements are matched by tag and ID within their parent, and merged attribute by attribute. The order of children is
@@ -22,6 +22,7 @@ pub mod held_role;
 pub mod hold;
 mod managed;
 mod order;
+pub mod safeguards;
 pub mod secrets;
 pub mod state;
 mod tree;

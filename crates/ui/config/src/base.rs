@@ -41,7 +41,7 @@ pub(super) fn find(revisions: &mut Revisions, file: &Document) -> Result<Base, F
         });
     }
     let list = revisions.list()?;
-    let Some(root) = file.root.as_ref().filter(|root| root.attr("epoch").is_some()) else {
+    let Some(root) = file.versioned_root() else {
         return by_content(revisions, file, &list);
     };
     let mut candidates = candidates(root, &list);

@@ -7,6 +7,7 @@ use super::document::Document;
 use super::lineage::Lineage;
 use super::log;
 use super::revisions::{CURRENT, Revisions, UNDO_CLIENT, revision_of, unknown};
+use super::safeguards;
 use super::set_aside::{self, Lost};
 use super::state::{Keep, kept_note, labels, set_aside_proofs};
 use cib_client::masked_values;
@@ -146,14 +147,20 @@ impl Change {
         Ok(touched)
     }
 
-    pub fn apply(revisions: &mut Revisions, file: &Path, base: Option<&Path>) -> Result<Change, Failure> {
+    /// `removed` are the values of `--remove`.
+    pub fn apply(
+        revisions: &mut Revisions,
+        file: &Path,
+        base: Option<&Path>,
+        removed: &[String],
+    ) -> Result<Change, Failure> {
         let lost = set_aside::id_of(file).map(|id| set_aside::load(revisions, id)).transpose()?;
         let proposed = match &lost {
             Some(Lost { lost, .. }) => lost.clone(),
             None => Document::read(file, &revisions.current)?,
         };
         let mut change = match (base, lost) {
-            (None, None) => Change::apply_to_found_base(revisions, file, proposed)?,
+            (None, None) => Change::apply_to_found_base(revisions, file, proposed, removed)?,
             (None, Some(Lost { base, notes, .. })) => {
                 let mut change =
                     Change { notes, ..Change::new(revisions, APPLY_CLIENT.to_owned(), base, proposed)? };
@@ -170,6 +177,7 @@ impl Change {
                 let mut change =
                     Change { base_id, ..Change::new(revisions, APPLY_CLIENT.to_owned(), base, proposed)? };
                 if !is_exact {
+                    change.keep_safeguards(removed);
                     change.keep(revisions, Keep::StateAndActiveModes)?;
                 }
                 change
@@ -190,14 +198,25 @@ impl Change {
         revisions: &mut Revisions,
         file: &Path,
         proposed: Document,
+        removed: &[String],
     ) -> Result<Change, Failure> {
         let lineage = Lineage::of(file, &proposed);
-        let Base { id, document, doubt, is_exact } = base::find(revisions, &proposed)?;
+        // What a copy of a revision lacks, somebody has deleted. Any other file may never have had it.
+        let is_copy = proposed.versioned_root().is_some();
+        let compared = if is_copy {
+            proposed.clone()
+        } else {
+            safeguards::completed(&revisions.current_document(), &proposed)
+        };
+        let Base { id, document, doubt, is_exact } = base::find(revisions, &compared)?;
         let mut change = Change {
             base_id: Some(id),
             doubts: Vec::from_iter(doubt),
             ..Change::new(revisions, lineage.client(), document, proposed.clone())?
         };
+        if !is_copy {
+            change.keep_safeguards(removed);
+        }
         if !is_exact {
             change.keep(revisions, Keep::StateAndActiveModes)?;
         }
@@ -224,14 +243,19 @@ impl Change {
         Ok(change)
     }
 
-    pub fn restore(revisions: &mut Revisions, name: &Path) -> Result<Change, Failure> {
+    pub fn restore(revisions: &mut Revisions, name: &Path, removed: &[String]) -> Result<Change, Failure> {
         let (base, proposed) = (revisions.current_document(), revisions.document(name)?);
         let mut change = Change {
             sets_ports: true,
+            doubts: Vec::from_iter(safeguards::doubt(&base, &proposed, removed)),
             ..Change::new(revisions, "systole-restore".to_owned(), base, proposed)?
         };
         change.keep(revisions, Keep::StateAndModes)?;
         Ok(change)
+    }
+
+    fn keep_safeguards(&mut self, removed: &[String]) {
+        self.notes.extend(safeguards::keep(&self.base, &mut self.proposed, removed));
     }
 
     fn keep(&mut self, revisions: &mut Revisions, keep: Keep) -> Result<(), Failure> {

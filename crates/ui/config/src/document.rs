@@ -58,6 +58,11 @@ impl Document {
         Ok(Document::new(&tree, current))
     }
 
+    /// Returns the root element if it has a version, as that of a revision's copy has.
+    pub fn versioned_root(&self) -> Option<&Element> {
+        self.root.as_ref().filter(|root| root.attr("epoch").is_some())
+    }
+
     pub fn is_same(&self, other: &Document) -> bool {
         merge::is_same(&self.configuration, &other.configuration)
     }

@@ -11,6 +11,7 @@ mod document;
 mod lineage;
 mod log;
 mod revisions;
+mod safeguards;
 mod set_aside;
 mod state;
 mod statements;
@@ -39,7 +40,8 @@ use std::path::PathBuf;
 /// 'undo [REVISION]' reverts that change, and keeps later ones. The default is the last change that is not yet undone.
 ///
 /// 'apply FILE' makes the changes in FILE, an edited copy of the CIB, and keeps what others have changed since the copy
-/// was taken. A conflict is refused. A second run does nothing.
+/// was taken. A conflict is refused. A second run does nothing. A FILE that is no such copy does not remove
+/// notifications, ACLs or the fencing that Systole's commands have set up, unless --remove names them.
 ///
 /// 'backup [FILE]' saves the configuration, and 'restore FILE|REVISION' returns to one.
 ///
@@ -79,6 +81,9 @@ struct Options {
     /// Also change the state, standby or maintenance of this name or ID, or "all" (with undo, apply and restore; repeatable)
     #[arg(long, value_name = "NAME")]
     include: Vec<String>,
+    /// Remove this setting, or "notifications", "acls" or "fencing", if FILE lacks it (with apply and restore; repeatable)
+    #[arg(long, value_name = "NAME")]
+    remove: Vec<String>,
     /// Do not mask passwords and other secrets (with log and diff)
     #[arg(long)]
     show_secrets: bool,
@@ -110,6 +115,9 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if options.base.is_some() && subcommand != "apply" {
         return Err(Failure::usage("--base is an option of 'apply'"));
     }
+    if !options.remove.is_empty() && !matches!(subcommand, "apply" | "restore") {
+        return Err(Failure::usage("--remove is an option of 'apply' and 'restore'"));
+    }
     let open = || Revisions::open(Connection::new("systole-config"), &options.include, options.show_secrets);
     let change = match (subcommand, options.arguments.as_slice()) {
         ("log", []) => return log::show(&mut open()?, options.limit, out),
@@ -121,8 +129,8 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
             return set_aside::dismiss(Connection::new("systole-config"), name, out);
         }
         ("undo", name @ ([] | [_])) => Change::undo(&mut open()?, name.first())?,
-        ("apply", [file]) => Change::apply(&mut open()?, file, options.base.as_deref())?,
-        ("restore", [name]) => Change::restore(&mut open()?, name)?,
+        ("apply", [file]) => Change::apply(&mut open()?, file, options.base.as_deref(), &options.remove)?,
+        ("restore", [name]) => Change::restore(&mut open()?, name, &options.remove)?,
         _ => {
             return Err(Failure::usage(
                 "expected 'log', 'diff [FROM [TO]]', 'undo [REVISION]', 'apply FILE', 'backup [FILE]', 'restore FILE' or 'dismiss NAME'",

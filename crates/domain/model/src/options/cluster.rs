@@ -75,6 +75,9 @@ pub const SYSTOLE_CLUSTER_OPTIONS: &[OptionInfo] = &[
     WITNESS_SECRET.info,
 ];
 
+/// The start of the names of the options of `systole notify`.
+pub const NOTIFY_PREFIX: &str = "notify-";
+
 pub const DC_VERSION: Key<Text> = Key::new(
     Reader::Controller,
     "dc-version",

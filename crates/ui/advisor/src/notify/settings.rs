@@ -6,13 +6,12 @@ use ::advice::verdict::Kind;
 use diagnostics::Failure;
 use model::Interval;
 use model::options::cluster::{
-    NOTIFY_DELAY, NOTIFY_IGNORE, NOTIFY_MAIL, NOTIFY_MAIL_FROM, NOTIFY_SMTP, NOTIFY_WEBHOOK,
+    NOTIFY_DELAY, NOTIFY_IGNORE, NOTIFY_MAIL, NOTIFY_MAIL_FROM, NOTIFY_PREFIX, NOTIFY_SMTP, NOTIFY_WEBHOOK,
 };
 use std::collections::BTreeMap;
 use std::time::Duration;
 use xml::Element;
 
-pub const PREFIX: &str = "notify-";
 const VALUE_BYTES_MAX: usize = 2048;
 
 /// The options by name, without empty ones.
@@ -34,7 +33,7 @@ pub struct Settings {
 /// Iterates over the pairs of `<crm_config>` that are such options.
 pub fn pairs(options: &Element) -> impl Iterator<Item = &Element> {
     let all = options.descendants().filter(|element| element.name() == "nvpair");
-    all.filter(|pair| pair.attr("name").is_some_and(|name| name.starts_with(PREFIX)))
+    all.filter(|pair| pair.attr("name").is_some_and(|name| name.starts_with(NOTIFY_PREFIX)))
 }
 
 pub fn values(options: &Element) -> Values {
