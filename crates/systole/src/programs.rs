@@ -100,6 +100,9 @@ pub const ALL: &[Program] = &[
     inner("config", "list, undo, apply, back up and restore configurations", config::main)
         .documented(config::command)
         .with_page("systole-config"),
+    inner("viewer", "let a colleague look, without changes or secrets", config::viewer::main)
+        .documented(config::viewer::command)
+        .with_page("systole-viewer"),
     inner("restart", "restart a resource, at once or one node at a time", maintenance::restart::main)
         .documented(maintenance::restart::command)
         .with_page("systole-restart"),

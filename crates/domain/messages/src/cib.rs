@@ -21,6 +21,9 @@ use model::printable::quoted;
 use model::{CompatLevel, ExitCode, LegacyRc};
 use xml::Element;
 
+/// The attribute of a ping's response that says that the user's ACLs hide nothing but the values of secrets.
+pub const ONLY_MASKED: &str = "acl_only_masked";
+
 /// The attribute of a `cib_sync` request, and of its sync, by which the DC takes only a node's configuration (rule C3).
 pub const CONFIGURATION_ONLY: &str = "systole_configuration_only";
 

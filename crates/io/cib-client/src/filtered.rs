@@ -10,7 +10,7 @@
 use crate::upgrade::acceptable;
 use crate::{CibAccess, acl_facts};
 use ::cib::{Context, Operation, Request, Version, acl, schema};
-use messages::cib::{Command, option};
+use messages::cib::{Command, ONLY_MASKED, option};
 use model::WallTime;
 use model::options::cluster::ENABLE_ACL;
 use model::status::base_name;
@@ -23,16 +23,38 @@ const PING_TIMEOUT: Duration = Duration::from_secs(30);
 /// Limit on the rounds of [`valid_part`]. A removal can invalidate only the parent or a referring element.
 const PRUNING_ROUNDS_MAX: usize = 16;
 
-/// Returns whether ACLs have removed anything from `view`, the result of a query for the whole CIB.
+/// What ACLs keep from a user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Hidden {
+    Nothing,
+    /// Values are masked, but no element is missing.
+    Secrets,
+    Parts,
+}
+
+/// Returns whether ACLs have removed or masked anything in `view`, the result of a query for the whole CIB.
 pub fn is_filtered(access: &mut CibAccess, view: &Element) -> bool {
-    match access {
-        CibAccess::File { cib, .. } => return cib != view,
-        _ if is_live_root(access) => return false,
-        CibAccess::Live { .. } | CibAccess::Remote { .. } => {}
+    hidden(access, view) != Hidden::Nothing
+}
+
+pub(crate) fn hidden(access: &mut CibAccess, view: &Element) -> Hidden {
+    let (is_different, is_only_masked) = match access {
+        CibAccess::File { cib, .. } => {
+            let is_viewer = |user: String| acl::reads_all_but_secrets(cib, &user, &acl_facts(cib));
+            (*cib != *view, std::env::var("CIB_user").is_ok_and(is_viewer))
+        }
+        _ if is_live_root(access) => return Hidden::Nothing,
+        CibAccess::Live { .. } | CibAccess::Remote { .. } => {
+            let ping = Command::new(Operation::Ping.as_str(), 0, option::SCOPE_LOCAL);
+            let pong = access.call(ping, PING_TIMEOUT).ok().and_then(|answer| answer.data);
+            (differs(view, pong.as_ref()), pong.is_some_and(|pong| pong.attr(ONLY_MASKED).is_some()))
+        }
+    };
+    match (is_different, is_only_masked) {
+        (false, _) => Hidden::Nothing,
+        (true, true) => Hidden::Secrets,
+        (true, false) => Hidden::Parts,
     }
-    let ping = Command::new(Operation::Ping.as_str(), 0, option::SCOPE_LOCAL);
-    let pong = access.call(ping, PING_TIMEOUT).ok().and_then(|answer| answer.data);
-    differs(view, pong.as_ref())
 }
 
 /// Returns whether this is root's connection to the CIB manager, to which no ACL applies.

@@ -386,10 +386,14 @@ pub fn acl_facts_of(cibs: &[&Element]) -> acl::Facts {
     let (now, utc_offset_s) = (now(), compat::utc_offset_secs());
     let mut groups = acl::Groups::default();
     for name in cibs.iter().flat_map(|cib| acl::group_names(cib)) {
-        let group = nix::unistd::Group::from_name(name).ok().flatten();
-        groups.insert(name, group.map(|group| group.mem).unwrap_or_default());
+        groups.insert(name, group_members(name));
     }
     acl::Facts { now, utc_offset_s, groups: Arc::new(groups) }
+}
+
+/// Returns the users that have a Unix group as a supplementary one; none if there is no such group.
+pub fn group_members(name: &str) -> Vec<String> {
+    nix::unistd::Group::from_name(name).ok().flatten().map(|group| group.mem).unwrap_or_default()
 }
 
 /// Logs ACL decisions if tracing is enabled.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! One-shot queries of the CIB manager, the controller and pacemakerd.
 
-use crate::filtered;
+use crate::filtered::{self, Hidden};
 use crate::{AccessError, CibAccess, CibLocation};
 use ::cib::Operation;
 use diagnostics::Failure;
@@ -54,14 +54,13 @@ pub fn query_cib() -> Result<Element, LiveError> {
     query(&mut CibAccess::open("systole")?)
 }
 
-/// Returns the CIB for scheduling, and whether ACLs have filtered it. Hidden parameters do not count as changes.
+/// Returns the CIB for scheduling, and whether ACLs have removed elements. Hidden and masked parameters do not count as changes.
 pub fn query_for_scheduling(now: WallTime) -> Result<(Element, bool), LiveError> {
     let mut access = CibAccess::open("systole")?;
     let view = query(&mut access)?;
-    Ok(if filtered::is_filtered(&mut access, &view) {
-        (filtered::without_definition_changes(view, now), true)
-    } else {
-        (view, false)
+    Ok(match filtered::hidden(&mut access, &view) {
+        Hidden::Nothing => (view, false),
+        hidden => (filtered::without_definition_changes(view, now), hidden == Hidden::Parts),
     })
 }
 

@@ -8,6 +8,7 @@ mod operations;
 mod set_aside;
 mod state;
 mod suggestions;
+mod viewer;
 
 use crate::common::Town;
 use anyhow::{Result, ensure};

@@ -30,6 +30,7 @@ const COMPLETIONS: &[(&str, &str)] = &[
     ("crm_node --remove", "ghost --force"),
     ("crm_resource --move", "--resource db"),
     ("systole cluster add-link", "--help"),
+    ("systole config edit", "--help"),
     ("systole config restore", "saved.xml"),
     ("systole drill", "|| [ $? -eq 2 ]"),
     // An ordinary user's cluster cannot isolate agents, so the result is "unknown".
@@ -40,6 +41,7 @@ const COMPLETIONS: &[(&str, &str)] = &[
     ("systole plan", "live saved.xml"),
     ("systole rehearse --for-real n2", "--help"),
     ("systole postgresql restore", "--help"),
+    ("systole viewer add", "--help"),
 ];
 
 #[test]

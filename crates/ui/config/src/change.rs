@@ -2,10 +2,10 @@
 //! Turns `undo`, `apply` and `restore` into one kind of change: from a base to a proposed configuration.
 
 use super::base::{self, Base};
-use super::commit::merged;
 use super::document::Document;
 use super::lineage::Lineage;
 use super::log;
+use super::merging::merged;
 use super::revisions::{CURRENT, Revisions, UNDO_CLIENT, revision_of, unknown};
 use super::safeguards;
 use super::set_aside::{self, Lost};

@@ -1,20 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Merges a change into the current configuration, shows its plan, asks, and writes it.
+//! Makes a change in the current configuration, shows its plan, asks, and writes it.
 //!
 //! The write fails if the configuration is no longer the one that was planned for. All steps are then repeated, and the
 //! user is asked again if the new plan has an interruption that they have not accepted.
 
-use super::change::{Change, PORTS};
-use super::document::Document;
 use super::revisions::revision_of;
 use cib_client::filtered::{is_filtered, without_definition_changes};
 use diagnostics::Failure;
-use merge::Conflict;
-use merge::secrets::SecretNames;
 use model::{ExitCode, RevisionId};
 use operations::{Connection, Guard, listed};
+use output::command_line::CommonOptions;
 use output::confirm::{Consent, confirm};
-use output::{Entry, Message, Output, Style};
+use output::{Entry, Message, Output, style};
 use reports::plan::{Prediction, Status, predict};
 use std::collections::BTreeSet;
 use xml::Element;
@@ -22,51 +19,56 @@ use xml::Element;
 /// Limit on the repetitions for concurrent changes.
 const ATTEMPTS_MAX: usize = 100;
 
-/// Returns the CIB with the changes from `base` to `proposed`, and the cluster nodes that stay although `proposed` lacks
-/// them: the DC would add them again.
-pub(super) fn merged(
-    cib: &Element,
-    base: &Document,
-    proposed: &Document,
-) -> Result<(Element, Vec<String>), Vec<Conflict>> {
-    let has = |parent: Option<&Element>, tag, node: &Element| {
-        node.id().and_then(|id| parent?.child_with_id(tag, id)).is_some()
-    };
-    let (mut base, mut kept) = (base.configuration.clone(), Vec::new());
-    if let Some(nodes) = base.child_mut("nodes") {
-        nodes.remove_elements(|node| {
-            let stays = node.attr("type") != Some("remote")
-                && has(cib.child("status"), node_state::TAG, node)
-                && !has(proposed.configuration.child("nodes"), "node", node);
-            kept.extend(node.attr("uname").filter(|_| stays).map(str::to_owned));
-            stays
-        });
+// The options of all commands that change the configuration. A doc comment would become their description.
+#[derive(Clone, Debug, clap::Args)]
+pub(super) struct ChangeOptions {
+    #[command(flatten)]
+    pub common: CommonOptions,
+    #[command(flatten)]
+    pub consent: Consent,
+}
+
+/// Returns a CIB with the change, and notes on it. The output takes the details of a refusal.
+type Edit<'e> = dyn Fn(&Element, &mut Output<'_>) -> Result<(Element, Vec<String>), Failure> + 'e;
+
+/// A change that can be made in whatever the CIB is by the time of the write.
+pub(super) struct Proposal<'e> {
+    pub edit: Box<Edit<'e>>,
+    /// The name that the CIB records as `update-client`.
+    pub client: String,
+    pub base_id: Option<RevisionId>,
+    pub undoes: Option<RevisionId>,
+    /// The IDs of elements with content that ACLs hide, and that would be lost if they were created anew.
+    pub partial: BTreeSet<String>,
+    /// Reasons to ask even if no service is interrupted.
+    pub doubts: Vec<String>,
+    pub notes: Vec<String>,
+}
+
+impl<'e> Proposal<'e> {
+    pub fn new(client: &str, edit: Box<Edit<'e>>) -> Proposal<'e> {
+        let (base_id, undoes, partial, doubts, notes) = Default::default();
+        Proposal { edit, client: client.to_owned(), base_id, undoes, partial, doubts, notes }
     }
-    let mut new = cib.clone();
-    let configuration = new.child_or_insert("configuration");
-    *configuration = merge::merge(&base, configuration, &proposed.configuration)?;
-    Ok((new, kept))
+
+    pub fn of_edit(client: &str, edit: impl Fn(&Element) -> Result<Element, Failure> + 'e) -> Proposal<'e> {
+        Proposal::new(client, Box::new(move |cib, _| Ok((edit(cib)?, Vec::new()))))
+    }
 }
 
 pub(super) fn commit(
-    change: Change,
-    consent: Consent,
-    style: Style,
+    change: Proposal<'_>,
+    options: &ChangeOptions,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
+    let (consent, style) = (options.consent, style(out, options.common.is_to_file()));
     let mut connection = Connection::new(&change.client);
     let mut report = Report { change: &change, notes: Vec::new(), prediction: None, shown: String::new() };
     let mut accepted = BTreeSet::new();
     for _ in 0..ATTEMPTS_MAX {
         let current = connection.read()?;
-        let (mut new, kept) = change
-            .merged_into(&current)
-            .map_err(|conflicts| refuse(&change, &conflicts, &reports::secrets::names(&current), out))?;
-        set_ports(&mut new, &change);
-        report.notes = change.notes.iter().chain(&change.doubts).cloned().collect();
-        report.notes.extend(
-            kept.iter().map(|node| format!("the node {node} stays; 'crm_node --remove' removes a node")),
-        );
+        let (mut new, notes) = (change.edit)(&current, out)?;
+        report.notes = change.notes.iter().chain(&change.doubts).cloned().chain(notes).collect();
         if new == current {
             report.prediction = None;
             return report.end("unchanged", None, out);
@@ -103,36 +105,6 @@ pub(super) fn commit(
     Err(Failure::new(ExitCode::TIMEOUT, "the configuration keeps changing; nothing was changed"))
 }
 
-fn set_ports(cib: &mut Element, change: &Change) {
-    let Some(root) = change.proposed.root.as_ref().filter(|_| change.sets_ports) else { return };
-    for name in PORTS {
-        match root.attr(name) {
-            Some(port) => cib.set_attr(name, port),
-            None => _ = cib.remove_attr(name),
-        }
-    }
-}
-
-fn refuse(change: &Change, conflicts: &[Conflict], secrets: &SecretNames, out: &mut Output<'_>) -> Failure {
-    out.add(conflicts.iter().map(|conflict| {
-        Entry::new("conflict")
-            .attr("element", &conflict.element)
-            .attr_opt("id", conflict.id.as_ref())
-            .text(conflict.describe(secrets))
-    }));
-    let remedy = match &change.set_aside {
-        Some(aside) => {
-            format!("'systole config diff {aside}' lists its changes; make the wanted ones by hand")
-        }
-        None => "see 'systole config log', and edit a new copy".to_owned(),
-    };
-    let text = format!("the change conflicts with later ones, so nothing was changed; {remedy}");
-    let failure = Failure::new(ExitCode::OLD, text);
-    conflicts.iter().fold(failure, |failure, conflict| {
-        failure.with_detail(format_args!("conflict: {}", conflict.describe(secrets)))
-    })
-}
-
 /// Refuses to create an element from a view that lacks a part of it, such as its password.
 fn check_complete(current: &Element, new: &Element, partial: &BTreeSet<String>) -> Result<(), Failure> {
     let places = |cib: &Element| -> BTreeSet<(String, Option<String>)> {
@@ -156,7 +128,7 @@ fn check_complete(current: &Element, new: &Element, partial: &BTreeSet<String>) 
 }
 
 /// Returns the reasons to ask the user.
-fn risks(prediction: &Prediction, change: &Change) -> BTreeSet<String> {
+fn risks(prediction: &Prediction, change: &Proposal<'_>) -> BTreeSet<String> {
     let plan = prediction.plan();
     let interrupted = plan.outcomes.iter().filter(|outcome| outcome.is_interrupted_by_change());
     let interrupted =
@@ -170,7 +142,7 @@ fn risks(prediction: &Prediction, change: &Change) -> BTreeSet<String> {
 
 /// The output. Text shows each new plan at once; the other formats have only the last.
 struct Report<'c> {
-    change: &'c Change,
+    change: &'c Proposal<'c>,
     notes: Vec<String>,
     prediction: Option<Prediction>,
     /// The text that was printed last.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole config`, whose command line is in this file, and the other commands for a configuration as a whole: `validate` and
+//! `systole config`, whose command line is in this file, and the other commands that edit or check a configuration: `viewer`, `validate` and
 //! `compat-level`. The crate `merge` computes the changes.
 
 mod backup;
@@ -10,21 +10,23 @@ pub mod compat_level;
 mod document;
 mod lineage;
 mod log;
+mod merging;
 mod revisions;
 mod safeguards;
 mod set_aside;
 mod state;
 mod statements;
 pub mod validate;
+pub mod viewer;
 
 use change::Change;
 use clap::Parser;
+use commit::ChangeOptions;
 use diagnostics::Failure;
 use model::ExitCode;
 use operations::Connection;
-use output::command_line::{CommonOptions, Tool};
-use output::confirm::Consent;
-use output::{Output, style};
+use output::Output;
+use output::command_line::Tool;
 use revisions::Revisions;
 use statements::Syntax;
 use std::path::PathBuf;
@@ -71,9 +73,7 @@ Take the change back:
 \tsystole config undo")]
 struct Options {
     #[command(flatten)]
-    common: CommonOptions,
-    #[command(flatten)]
-    consent: Consent,
+    change: ChangeOptions,
     /// The configuration that FILE is a copy of: a revision, a file, or "current" (with apply; default: found by FILE's
     /// version)
     #[arg(long, value_name = "BASE")]
@@ -105,7 +105,7 @@ impl Tool for Options {
     const NAME: &'static str = "config";
     const CALL: &'static str = "systole config";
     const USAGE: &'static str = "[OPTION...] log|diff|undo|apply|backup|restore|dismiss [ARGUMENT...]";
-    output::shared_options!(common);
+    output::shared_options!(change.common);
 }
 
 output::entry_points!(work);
@@ -122,10 +122,10 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let change = match (subcommand, options.arguments.as_slice()) {
         ("log", []) => return log::show(&mut open()?, options.limit, out),
         ("diff", names @ ([] | [_] | [_, _])) => return log::diff(&mut open()?, names, options.syntax, out),
-        ("backup", file @ ([] | [_])) if !options.consent.dry_run => {
+        ("backup", file @ ([] | [_])) if !options.change.consent.dry_run => {
             return backup::save(file.first(), options.syntax, out);
         }
-        ("dismiss", [name]) if !options.consent.dry_run => {
+        ("dismiss", [name]) if !options.change.consent.dry_run => {
             return set_aside::dismiss(Connection::new("systole-config"), name, out);
         }
         ("undo", name @ ([] | [_])) => Change::undo(&mut open()?, name.first())?,
@@ -137,5 +137,5 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
             ));
         }
     };
-    commit::commit(change, options.consent, style(out, options.common.is_to_file()), out)
+    commit::commit(merging::proposal(&change), &options.change, out)
 }

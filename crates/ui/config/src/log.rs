@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `systole config log` and `diff`, and the choice of the change to undo.
 
-use super::commit::merged;
 use super::document::Document;
+use super::merging::merged;
 use super::revisions::{Revision, Revisions};
 use super::set_aside::{self, Lost};
 use super::state::Keep;

@@ -170,6 +170,9 @@ impl Snapshot {
         let Some(cib) = &self.cib else { return self.clone() };
         match cib_client::filtered::view_for_user(cib, user) {
             Ok(seen) if seen == *cib => self.clone(),
+            Ok(seen) if ::cib::acl::reads_all_but_secrets(cib, user, &cib_client::acl_facts(cib)) => {
+                self.with_sight(seen, cib, Sight::Whole)
+            }
             Ok(seen) => self.with_view(seen, cib),
             Err(why) => Snapshot {
                 number: self.number,
@@ -191,6 +194,10 @@ impl Snapshot {
 
     /// Returns the snapshot for a user who may read only `seen` of the CIB `whole`.
     pub(crate) fn with_view(&self, seen: Element, whole: &Element) -> Snapshot {
+        self.with_sight(seen, whole, Sight::Filtered)
+    }
+
+    fn with_sight(&self, seen: Element, whole: &Element, sight: Sight) -> Snapshot {
         let mut dc = self.dc.clone();
         if let Answer::Report(activity) = &mut dc.answer {
             activity.restrict(&seen);
@@ -198,7 +205,7 @@ impl Snapshot {
         let fencing = self.fencing.as_deref().map(|history| readable_fencing(history, &seen));
         let seen = framed(seen, whole);
         let schedulable = cib_client::filtered::schedulable(seen.clone(), self.taken);
-        let sight = if self.sight == Sight::NoStatus { self.sight } else { Sight::Filtered };
+        let sight = if self.sight == Sight::NoStatus { self.sight } else { sight };
         let snapshot = Snapshot::with_cluster(schedulable.clone(), sight, self.taken, None, fencing).0;
         let snapshot = Snapshot { probes: self.probes.clone(), ..snapshot }.with_dc(dc, self.taken);
         Snapshot {

@@ -131,9 +131,12 @@ impl ClientServer<'_> {
     fn read_checked(&mut self, now: Now, reply: QueryReply, view: Option<&Element>) {
         let name = reply.name.as_deref().unwrap_or_default();
         let sections = view.into_iter().flat_map(|view| [view].into_iter().chain(view.elements()));
+        let is_shown = |pair: &Element| {
+            pair.attr("name") == Some(name) && !pair.attr("value").is_some_and(model::secret::has_mask)
+        };
         let node_ids: BTreeSet<&str> = sections
             .filter(|section| section.name() == "transient_attributes")
-            .filter(|section| section.descendants().any(|pair| pair.attr("name") == Some(name)))
+            .filter(|section| section.descendants().any(is_shown))
             .filter_map(Element::id)
             .collect();
         let (readable, unread): (Vec<_>, Vec<_>) = reply

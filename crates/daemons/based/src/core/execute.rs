@@ -7,7 +7,7 @@ use super::outbox::Outbox;
 use super::replication::{Awaited, Change, Judgement, digest_check, sync};
 use super::timer::Timer;
 use super::{Based, Validity};
-use ::cib::acl::{Facts, check_positions, is_enabled, is_restricted};
+use ::cib::acl::{Facts, check_positions, check_viewer, is_enabled, is_restricted, reads_all_but_secrets};
 use ::cib::schema::SchemaVersion;
 use ::cib::upgrade::Event;
 use ::cib::{CallOptions, Context, Operation, Outcome, Refusal, Request, Version, last_written, query};
@@ -93,13 +93,12 @@ impl Based {
                     Level::Info,
                     format!("Reporting our current digest to {sender}: {digest} for {version}"),
                 );
-                Answer::with(digest_check::pong(
-                    message,
-                    &self.cib,
-                    &digest,
-                    level.feature_set(),
-                    &self.replica,
-                ))
+                let mut pong =
+                    digest_check::pong(message, &self.cib, &digest, level.feature_set(), &self.replica);
+                let facts = self.context(now, message).acl;
+                let is_masked = user.is_some_and(|user| reads_all_but_secrets(&self.cib, user, &facts));
+                pong.set_attr_opt(messages::cib::ONLY_MASKED, is_masked.then_some(true));
+                Answer::with(pong)
             }
             Operation::Noop | Operation::Shutdown => Answer::only(LegacyRc::OK),
             Operation::IsPrimary => {
@@ -164,7 +163,9 @@ impl Based {
         if !context.protects_order || !request.operation.modifies() || !is_enabled(&self.cib, &context.acl) {
             return None;
         }
-        let refusal = (self.config.perform)(&self.cib, request, &context).err();
+        let refusal = check_viewer(&self.cib, request, &context.acl)
+            .and_then(|()| (self.config.perform)(&self.cib, request, &context))
+            .err();
         let denial = refusal
             .filter(|it| matches!(it, Refusal::Denied { .. } | Refusal::DeniedPatch { .. }))
             .or_else(|| check_positions(&self.cib, request, &context.acl).err())?;

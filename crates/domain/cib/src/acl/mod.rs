@@ -7,6 +7,8 @@
 //! overrides read. Attributes and comments have no marks of their own. Creating an element requires write
 //! access to it, except for scaffolding: elements outside the `acls` section with no attribute other than
 //! `id`. See Pacemaker Explained, "Access Control Lists".
+//!
+//! Beyond Pacemaker, the denial of one secret masks all of them. A user with such a denial who may write nothing is a *viewer*.
 
 mod annotate;
 mod check;
@@ -18,6 +20,7 @@ mod order;
 mod past;
 mod pattern;
 mod permission;
+mod secrets;
 
 #[cfg(test)]
 mod tests;
@@ -31,7 +34,7 @@ pub use past::view_of_past;
 pub(crate) use check::{Change, check};
 pub(crate) use filter::filter;
 
-use crate::find_section;
+use crate::{Refusal, Request, find_section};
 use marks::{Mark, Marks};
 use permission::Permission;
 use std::collections::BTreeMap;
@@ -93,8 +96,32 @@ impl Acl {
         !self.is_empty() && self.has(Mark::WRITE)
     }
 
-    fn is_empty(&self) -> bool {
+    /// Whether the user has no access at all.
+    pub fn is_empty(&self) -> bool {
         self.permissions.is_empty() || self.unknown
+    }
+
+    fn denied_secrets(&self) -> impl Iterator<Item = &str> {
+        self.permissions.iter().filter_map(Permission::denied_secret)
+    }
+
+    fn is_viewer(&self) -> bool {
+        !self.has(Mark::WRITE) && self.denied_secrets().next().is_some()
+    }
+
+    /// Returns the permissions that decide which elements are shown. A viewer gets masks in place of gaps, which could hide a fault.
+    fn for_reading(&self) -> Acl {
+        let mut acl = self.clone();
+        if self.is_viewer() {
+            acl.permissions.retain(|permission| permission.denied_secret().is_none());
+        }
+        acl
+    }
+
+    fn hides_nothing(&self, cib: &Element) -> bool {
+        !self.is_empty()
+            && !self.has(Mark::DENY)
+            && Marks::of(self, cib).on(&[cib], &[]).has(Mark::READ | Mark::WRITE)
     }
 }
 
@@ -105,11 +132,21 @@ pub fn view(cib: &Element, user: &str, facts: &Facts) -> Option<Element> {
 
 /// Whether a user may read whatever the CIB holds or has held. A denial counts even while it matches nothing.
 pub fn reads_everything(cib: &Element, user: &str, facts: &Facts) -> bool {
-    Acl::enforced(cib, Some(user), facts).is_none_or(|acl| {
-        !acl.is_empty()
-            && !acl.has(Mark::DENY)
-            && Marks::of(&acl, cib).on(&[cib], &[]).has(Mark::READ | Mark::WRITE)
-    })
+    Acl::enforced(cib, Some(user), facts).is_none_or(|acl| acl.hides_nothing(cib))
+}
+
+/// Whether a user's view has every element, and differs from the CIB only by masks.
+pub fn reads_all_but_secrets(cib: &Element, user: &str, facts: &Facts) -> bool {
+    Acl::enforced(cib, Some(user), facts)
+        .is_some_and(|acl| acl.is_viewer() && acl.for_reading().hides_nothing(cib))
+}
+
+/// Refuses a viewer's change without trying it: the result of a try would tell whether an XPath or a value matches a secret.
+///
+/// Only the node that receives a request makes this check, so that all nodes agree on the requests that they execute.
+pub fn check_viewer(cib: &Element, request: &Request, facts: &Facts) -> Result<(), Refusal> {
+    let viewer = Acl::enforced(cib, request.origin.user.as_deref(), facts).filter(Acl::is_viewer);
+    viewer.map_or(Ok(()), |acl| Err(Refusal::denied(&acl, Vec::new())))
 }
 
 /// Whether a user may change any part of the CIB.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A user's view of an earlier CIB, such as a revision or a saved scheduler input.
 
-use super::{Acl, Facts, filter};
+use super::filter::filter_knowing;
+use super::{Acl, Facts};
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -11,9 +12,10 @@ use xml::Element;
 /// resource. A user who had no access at all then is judged by the current ACLs alone.
 pub fn view_of_past(past: &Element, current: &Element, user: Option<&str>, facts: &Facts) -> Option<Element> {
     let enforced = |cib| Acl::enforced(cib, user, facts);
+    let filter = |acl: &Acl| filter_knowing(acl, past, &[past, current]);
     let Some(current) = enforced(current) else { return Some(past.clone()) };
-    let then = enforced(past).and_then(|acl| filter(&acl, past));
-    let now = filter(&current, past)?;
+    let then = enforced(past).and_then(|acl| filter(&acl));
+    let now = filter(&current)?;
     Some(match then {
         Some(then) => intersection(&now, &then),
         None => now,

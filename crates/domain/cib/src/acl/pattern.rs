@@ -52,6 +52,15 @@ impl Pattern {
         (!steps.is_empty()).then_some(Pattern { steps })
     }
 
+    /// Returns NAME if the pattern is `//nvpair[@name='NAME']`.
+    pub fn pair_name(&self) -> Option<&str> {
+        let [Step { anywhere: true, name: Some(tag), conditions }] = self.steps.as_slice() else {
+            return None;
+        };
+        let [Condition { attribute, value }] = conditions.as_slice() else { return None };
+        value.as_deref().filter(|_| tag == "nvpair" && attribute == "name")
+    }
+
     /// Whether the pattern selects the last element of `chain`, which starts at the root.
     pub fn selects(&self, chain: &[&Element]) -> bool {
         leads(&self.steps, chain)

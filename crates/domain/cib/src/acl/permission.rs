@@ -3,6 +3,7 @@
 
 use super::marks::Mark;
 use super::pattern::Pattern;
+use super::secrets::is_for_secrets;
 use std::fmt::Write;
 use xml::{Element, XPath};
 
@@ -11,6 +12,14 @@ use xml::{Element, XPath};
 pub(super) struct Permission {
     pub mark: Mark,
     pub selector: Selector,
+}
+
+impl Permission {
+    /// Returns the name of the secret that it denies throughout the CIB, if any.
+    pub fn denied_secret(&self) -> Option<&str> {
+        let Selector::Pattern(pattern) = &self.selector else { return None };
+        pattern.pair_name().filter(|name| self.mark.has(Mark::DENY) && is_for_secrets(name))
+    }
 }
 
 /// The elements that a permission applies to.

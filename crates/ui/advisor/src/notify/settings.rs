@@ -44,6 +44,12 @@ pub fn values(options: &Element) -> Values {
 
 /// The error does not quote the value, which may be a secret.
 fn url(name: &str, value: &str, schemes: [&str; 2]) -> Result<String, Failure> {
+    if model::secret::is_mask(value) {
+        return Err(Failure::new(
+            model::ExitCode::INSUFFICIENT_PRIV,
+            format_args!("ACLs hide {name} from you"),
+        ));
+    }
     let has_host =
         schemes.iter().filter_map(|scheme| value.strip_prefix(scheme)).any(|rest| !rest.is_empty());
     if !has_host || value.len() > VALUE_BYTES_MAX || !value.bytes().all(|byte| byte.is_ascii_graphic()) {
@@ -53,6 +59,39 @@ fn url(name: &str, value: &str, schemes: [&str; 2]) -> Result<String, Failure> {
         )));
     }
     Ok(value.to_owned())
+}
+
+/// Encodes the characters of a login that would end it in a URL. A mail server's URL has no `@` after its host, so the last one ends the login.
+fn with_encoded_login(url: &str) -> String {
+    let Some(((scheme, login), host)) =
+        url.rsplit_once('@').and_then(|(start, host)| Some((start.split_once("://")?, host)))
+    else {
+        return url.to_owned();
+    };
+    let is_escape =
+        |rest: &str| rest.as_bytes().get(1..3).is_some_and(|it| it.iter().all(u8::is_ascii_hexdigit));
+    let encode = |(at, letter): (usize, char)| match letter {
+        '%' if is_escape(&login[at..]) => letter.to_string(),
+        _ if letter.is_ascii_alphanumeric() || "-._~:".contains(letter) => letter.to_string(),
+        _ => format!("%{:02X}", u32::from(letter)),
+    };
+    format!("{scheme}://{}@{host}", String::from_iter(login.char_indices().map(encode)))
+}
+
+/// A slash in a webhook's password would make the login look like the host, which messages show.
+fn webhook(value: &str) -> Result<String, Failure> {
+    let name = NOTIFY_WEBHOOK.name();
+    let url = url(name, value, ["http://", "https://"])?;
+    let login =
+        url.rsplit_once('@').and_then(|(start, _)| start.split_once("://")).map_or("", |(_, login)| login);
+    let first = login.split(['/', '?', '#']).next().unwrap_or_default();
+    let has_port = |(_, port): (&str, &str)| port.parse::<u16>().is_ok() || port.ends_with(']');
+    if first != login && !first.contains('@') && !first.rsplit_once(':').is_none_or(has_port) {
+        return Err(Failure::usage(format_args!(
+            "{name} has a login with '/', '?' or '#'; write these as %2F, %3F and %23"
+        )));
+    }
+    Ok(url)
 }
 
 /// Accepts the dot-atom form of RFC 5322, which needs no quoting in a header or in SMTP.
@@ -77,10 +116,10 @@ impl Settings {
     pub fn read(values: &Values) -> Result<Settings, Failure> {
         let mut channels = Vec::new();
         if let Some(value) = NOTIFY_WEBHOOK.configured(values) {
-            channels
-                .push(Channel::Webhook { url: url(NOTIFY_WEBHOOK.name(), value, ["http://", "https://"])? });
+            channels.push(Channel::Webhook { url: webhook(value)? });
         }
-        let server = url(NOTIFY_SMTP.name(), NOTIFY_SMTP.text(values), ["smtp://", "smtps://"])?;
+        let server =
+            with_encoded_login(&url(NOTIFY_SMTP.name(), NOTIFY_SMTP.text(values), ["smtp://", "smtps://"])?);
         let to = list(NOTIFY_MAIL.configured(values)).map(|it| address(NOTIFY_MAIL.name(), it));
         let to = to.collect::<Result<Vec<_>, _>>()?;
         let from =
@@ -148,10 +187,25 @@ mod tests {
     }
 
     #[test]
+    fn a_mail_password_may_have_any_character() {
+        for (login, encoded) in [
+            ("ops:sesame/x", "ops:sesame%2Fx"),
+            ("ops@example.com:25/s?e#s@me+", "ops%40example.com:25%2Fs%3Fe%23s%40me%2B"),
+            ("ops%40example.com:100%", "ops%40example.com:100%25"),
+        ] {
+            let settings = read(&[("mail", "a@b"), ("smtp", &format!("smtp://{login}@mx:587"))]).unwrap();
+            let [channel @ Channel::Mail { server, .. }] = settings.channels.as_slice() else { panic!() };
+            assert_eq!(*server, format!("smtp://{encoded}@mx:587"));
+            assert_eq!(channel.recipient(), "a@b through mx:587");
+        }
+    }
+
+    #[test]
     fn invalid_values_are_refused_without_showing_a_url() {
         for (name, value) in [
             ("webhook", "file:///sesame"),
             ("webhook", "https://a/sesame\noutput=x"),
+            ("webhook", "https://me:sesame/x@chat/hook"),
             ("smtp", "https://me:sesame@mx"),
             ("mail", "a@example.com\r\nBcc: b@example.com"),
             ("mail-from", "Ops <a@example.com>"),

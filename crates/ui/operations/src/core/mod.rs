@@ -19,7 +19,7 @@ mod loose;
 mod maintenance;
 mod marks;
 mod node_restart;
-mod pairs;
+pub mod pairs;
 mod postgresql;
 mod preview;
 mod relocate;

@@ -7,7 +7,7 @@ use xml::Element;
 const BOOTSTRAP_OPTIONS: &str = "cib-bootstrap-options";
 
 /// Sets a pair in the sets of `parent` that have this tag, or removes it. A new pair goes into the set `set_id`.
-pub(super) fn set(parent: &mut Element, [tag, set_id]: [&str; 2], name: &str, value: Option<&str>) {
+pub fn set(parent: &mut Element, [tag, set_id]: [&str; 2], name: &str, value: Option<&str>) {
     let is_plain = |set: &Element| set.name() == tag && set.child("rule").is_none();
     let has_name = |pair: &Element| pair.attr("name") == Some(name);
     let Some(value) = value else {
@@ -30,7 +30,7 @@ pub(super) fn set(parent: &mut Element, [tag, set_id]: [&str; 2], name: &str, va
 }
 
 /// Returns `cib` with a cluster option set or, for `None`, deleted.
-pub(super) fn with_option(cib: &Element, name: &str, value: Option<&str>) -> Element {
+pub fn with_option(cib: &Element, name: &str, value: Option<&str>) -> Element {
     let mut cib = cib.clone();
     let options = cib.child_or_insert("configuration").child_or_insert("crm_config");
     set(options, ["cluster_property_set", BOOTSTRAP_OPTIONS], name, value);

@@ -128,3 +128,16 @@ fn a_query_returns_only_what_its_user_may_read() {
         }
     }
 }
+
+#[test]
+fn a_query_does_not_return_what_the_cib_manager_masks() {
+    let mut world = world(true);
+    let denial = "<acl_permission id='s' kind='deny' xpath=\"//nvpair[@name='password']\"/>";
+    let acls = world.real.child_or_insert("configuration").child_or_insert("acls");
+    acls.child_or_insert("acl_role").push(xml::parse(denial).unwrap());
+    world.update(1, Update::set("db-token", "sesame"));
+    for (name, expected) in [("db-token", 0), ("standby", 1)] {
+        send(&mut world, ALICE, message(Body::Query { name: Some(name.into()), host: None }));
+        assert_eq!(world.responses[0].2.elements().count(), expected, "{name}");
+    }
+}
