@@ -100,6 +100,12 @@ pub const ALL: &[Program] = &[
     inner("config", "list, undo, apply, back up and restore configurations", config::main)
         .documented(config::command)
         .with_page("systole-config"),
+    inner("service", "add, change or remove a service", config::service::main)
+        .documented(config::service::command)
+        .with_page("systole-service"),
+    inner("fence", "add, change or remove a fence device", config::service::fence::main)
+        .documented(config::service::fence::command)
+        .with_page("systole-fence"),
     inner("viewer", "let a colleague look, without changes or secrets", config::viewer::main)
         .documented(config::viewer::command)
         .with_page("systole-viewer"),

@@ -9,7 +9,7 @@
 //! > <nodes/>                  what it prints (a line of the standard output)
 //! ! cibadmin: no              what it says on the standard error
 //! = 64                        what it exits with, if not 0
-//! @ CIB_file=cib.xml          sets a variable for all that follow; `@ CIB_file` unsets it
+//! @ CIB_file=cib.xml          sets a variable for all that follow, with `$HOME` expanded; `@ CIB_file` unsets it
 //! ```
 //!
 //! All commands of a case run in one folder of its own that is empty at first and their `HOME`, without any of the
@@ -144,7 +144,8 @@ fn played(case: &str, names: &Names, fixtures: &Path) -> String {
         out += &format!("{line}\n");
         if let Some(setting) = line.strip_prefix("@ ") {
             match setting.split_once('=') {
-                Some((name, value)) => environment.insert(name.to_owned(), value.to_owned()),
+                Some((name, value)) => environment
+                    .insert(name.to_owned(), value.replace("$HOME", &folder.path().display().to_string())),
                 None => environment.remove(setting),
             };
         }

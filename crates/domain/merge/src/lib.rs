@@ -101,7 +101,8 @@ fn label(element: &Element) -> String {
     }
 }
 
-fn is_resource(element: &Element) -> bool {
+/// Whether an element is a resource or a template.
+pub fn is_resource(element: &Element) -> bool {
     matches!(element.name(), "primitive" | "template" | "group" | "clone" | "master" | "bundle")
 }
 

@@ -215,14 +215,14 @@ fn password() -> Result<String, RemoteError> {
     if let Some(password) = TYPED.get() {
         return Ok(password.clone());
     }
-    let password = ask_for_password().map_err(RemoteError::Password)?;
+    let password = ask_for_password("Password: ").map_err(RemoteError::Password)?;
     Ok(TYPED.get_or_init(|| password).clone())
 }
 
-fn ask_for_password() -> std::io::Result<String> {
+/// Reads a line from standard input, without an echo on a terminal.
+pub fn ask_for_password(prompt: &str) -> std::io::Result<String> {
+    const LINE_BYTES_MAX: u64 = 1 << 20;
     let mut errors = stderr().lock();
-    write!(errors, "Password: ")?;
-    errors.flush()?;
     let input = stdin();
     // Without a terminal there is no echo to disable.
     let before = tcgetattr(&input).ok();
@@ -232,7 +232,10 @@ fn ask_for_password() -> std::io::Result<String> {
         tcsetattr(&input, SetArg::TCSANOW, &silent)?;
     }
     let mut line = String::new();
-    let read = input.lock().read_line(&mut line);
+    // The echo is off by the time of the prompt.
+    let read = write!(errors, "{prompt}")
+        .and_then(|()| errors.flush())
+        .and_then(|()| std::io::Read::take(input.lock(), LINE_BYTES_MAX).read_line(&mut line));
     if let Some(before) = &before {
         tcsetattr(&input, SetArg::TCSANOW, before)?;
         writeln!(errors)?;

@@ -36,6 +36,9 @@ const COMPLETIONS: &[(&str, &str)] = &[
     // An ordinary user's cluster cannot isolate agents, so the result is "unknown".
     ("systole drill n2", "|| [ $? -eq 3 ]"),
     ("systole drill --for-real db db", "--help"),
+    ("systole fence", "--help"),
+    ("systole fence add", "--help"),
+    ("systole service", "--help"),
     ("systole lint", "|| [ $? -le 2 ]"),
     ("systole local-hub", "--help"),
     ("systole plan", "live saved.xml"),

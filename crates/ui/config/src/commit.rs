@@ -5,10 +5,12 @@
 //! user is asked again if the new plan has an interruption that they have not accepted.
 
 use super::revisions::revision_of;
+use cib_client::CibLocation;
 use cib_client::filtered::{is_filtered, without_definition_changes};
 use diagnostics::Failure;
+use model::status::base_name;
 use model::{ExitCode, RevisionId};
-use operations::{Connection, Guard, listed};
+use operations::{Connection, Event, Follow, Guard, Job, Operation, listed};
 use output::command_line::CommonOptions;
 use output::confirm::{Consent, confirm};
 use output::{Entry, Message, Output, style};
@@ -43,17 +45,24 @@ pub(super) struct Proposal<'e> {
     /// Reasons to ask even if no service is interrupted.
     pub doubts: Vec<String>,
     pub notes: Vec<String>,
+    /// A resource that the change deletes. It is stopped while its definition and its orderings still apply.
+    pub stopped_first: Option<String>,
 }
 
 impl<'e> Proposal<'e> {
     pub fn new(client: &str, edit: Box<Edit<'e>>) -> Proposal<'e> {
-        let (base_id, undoes, partial, doubts, notes) = Default::default();
-        Proposal { edit, client: client.to_owned(), base_id, undoes, partial, doubts, notes }
+        let (base_id, undoes, partial, doubts, notes, stopped_first) = Default::default();
+        Proposal { edit, client: client.to_owned(), base_id, undoes, partial, doubts, notes, stopped_first }
     }
 
     pub fn of_edit(client: &str, edit: impl Fn(&Element) -> Result<Element, Failure> + 'e) -> Proposal<'e> {
         Proposal::new(client, Box::new(move |cib, _| Ok((edit(cib)?, Vec::new()))))
     }
+}
+
+/// Whether a cluster acts on the CIB that the environment selects.
+pub(super) fn is_live() -> bool {
+    matches!(CibLocation::from_environment(), Ok(CibLocation::Live | CibLocation::Remote))
 }
 
 pub(super) fn commit(
@@ -63,8 +72,16 @@ pub(super) fn commit(
 ) -> Result<ExitCode, Failure> {
     let (consent, style) = (options.consent, style(out, options.common.is_to_file()));
     let mut connection = Connection::new(&change.client);
-    let mut report = Report { change: &change, notes: Vec::new(), prediction: None, shown: String::new() };
+    let mut report = Report {
+        change: &change,
+        notes: Vec::new(),
+        prediction: None,
+        shown: String::new(),
+        steps: Vec::new(),
+    };
     let mut accepted = BTreeSet::new();
+    let mut unstopped = change.stopped_first.as_ref().filter(|_| is_live());
+    let mut has_stopped = false;
     for _ in 0..ATTEMPTS_MAX {
         let current = connection.read()?;
         let (mut new, notes) = (change.edit)(&current, out)?;
@@ -81,9 +98,12 @@ pub(super) fn commit(
         };
         let configuration = new.child_or_insert("configuration").clone();
         let prediction = predict(&view, configuration, Status::Present, is_filtered, style, out)?;
-        let risks = risks(&prediction, &change);
-        report.prediction = Some(prediction);
-        report.show(out)?;
+        let risks = risks(&prediction, &change, &new);
+        // What is left after the stop is a part of the plan that was shown.
+        if !(has_stopped && risks.is_subset(&accepted)) {
+            report.prediction = Some(prediction);
+            report.show(out)?;
+        }
         if consent.dry_run {
             connection.check(&current, &new)?;
             return report.end("dry-run", None, out);
@@ -92,6 +112,10 @@ pub(super) fn commit(
             connection.check(&current, &new)?;
             confirm(&listed(&risks), out).inspect_err(|_| report.add_plan(out))?;
             accepted = risks;
+        } else if let Some(name) = unstopped.take() {
+            connection.check(&current, &new)?;
+            report.follow(Operation::Stop { resources: vec![name.clone()] }, out)?;
+            (accepted, has_stopped) = (risks, true);
         } else if connection.write(&current, &new, Guard::Configuration)? {
             let before = revision_of(&current);
             let raise = i32::from(new.child("configuration") != current.child("configuration"));
@@ -127,10 +151,22 @@ fn check_complete(current: &Element, new: &Element, partial: &BTreeSet<String>) 
     }
 }
 
+fn resources(cib: &Element) -> impl Iterator<Item = &Element> {
+    cib.descend(&["configuration", "resources"]).into_iter().flat_map(Element::elements)
+}
+
+fn ids_of<'c>(elements: impl Iterator<Item = &'c Element>) -> impl Iterator<Item = &'c str> {
+    elements.flat_map(Element::descendants).filter_map(Element::id)
+}
+
 /// Returns the reasons to ask the user.
-fn risks(prediction: &Prediction, change: &Proposal<'_>) -> BTreeSet<String> {
+fn risks(prediction: &Prediction, change: &Proposal<'_>, new: &Element) -> BTreeSet<String> {
     let plan = prediction.plan();
-    let interrupted = plan.outcomes.iter().filter(|outcome| outcome.is_interrupted_by_change());
+    // The user has named what a removal deletes.
+    let is_named =
+        |id: &str| change.stopped_first.is_some() && ids_of(resources(new)).all(|it| it != base_name(id));
+    let interrupted =
+        plan.outcomes.iter().filter(|it| it.is_interrupted_by_change() && !is_named(&it.resource));
     let interrupted =
         interrupted.map(|outcome| format!("{} would be {}", outcome.resource, outcome.effect.as_str()));
     let fenced =
@@ -147,6 +183,8 @@ struct Report<'c> {
     prediction: Option<Prediction>,
     /// The text that was printed last.
     shown: String,
+    /// The progress of the operations.
+    steps: Vec<String>,
 }
 
 impl Report<'_> {
@@ -167,6 +205,18 @@ impl Report<'_> {
         out.flush()
     }
 
+    fn follow(&mut self, operation: Operation, out: &mut Output<'_>) -> Result<(), Failure> {
+        // The notes of a stop are about a resource that stays.
+        let has_notes = !matches!(operation, Operation::Stop { .. });
+        operations::run(&Job { operation, timeout: None }, Follow::ToEnd, &mut |event| {
+            let is_shown = has_notes || !matches!(event, Event::Note(_));
+            let Some(line) = event.line().filter(|_| is_shown) else { return };
+            // The operation goes on without a terminal.
+            let _ = out.info(&line).and_then(|()| out.flush());
+            self.steps.push(line);
+        })
+    }
+
     fn add_plan(&self, out: &mut Output<'_>) {
         if let Some(plan) = self.prediction.as_ref().and_then(Message::entry) {
             out.add_once(plan);
@@ -184,6 +234,7 @@ impl Report<'_> {
         let text = |id: Option<RevisionId>| id.map(|id| id.to_string());
         let entry = Entry::new("change").attr("result", result).attr_opt("base", text(self.change.base_id));
         let entry = entry.attr_opt("undoes", text(self.change.undoes)).attr_opt("revision", text(revision));
+        let entry = entry.items(self.steps.drain(..).map(|line| Entry::new("step").text(line)));
         out.add_once(entry.items(self.notes.iter().map(|note| Entry::new("note").text(note))));
         match (revision, &self.prediction) {
             (Some(revision), _) => out.info(format_args!("Applied as revision {revision}"))?,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole config`, whose command line is in this file, and the other commands that edit or check a configuration: `viewer`, `validate` and
+//! `systole config`, whose command line is in this file, and the other commands that edit or check a configuration: `service`, `fence`, `viewer`, `validate` and
 //! `compat-level`. The crate `merge` computes the changes.
 
 mod backup;
@@ -13,6 +13,7 @@ mod log;
 mod merging;
 mod revisions;
 mod safeguards;
+pub mod service;
 mod set_aside;
 mod state;
 mod statements;

@@ -79,7 +79,8 @@ impl SecretFinder {
     }
 }
 
-fn look_up_named(cib: &Element, names: BTreeSet<AgentName>) -> Agents {
+/// Fetches the meta-data of some agents, which need not be in the CIB yet.
+pub fn look_up_named(cib: &Element, names: BTreeSet<AgentName>) -> Agents {
     let mut agents = Agents { is_cluster_node: is_cluster_node(cib), ..Agents::default() };
     let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else {
         return agents;

@@ -8,6 +8,7 @@ pub mod agents;
 mod caveats;
 pub mod drill;
 pub mod explain;
+pub mod inspections;
 pub mod json;
 pub mod lint;
 mod misspelt;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Reads the fence device settings that `rehearse` needs.
+//! Reads the fence device settings that `rehearse` and `systole fence` need.
 
 use super::Agents;
 use super::facts::{Facts, ms};
@@ -14,14 +14,14 @@ const ADDRESSES: [&str; 5] = ["ip", "ipaddr", "ipport", "hostname", "host"];
 
 /// A fence device and the nodes it can fence.
 #[derive(Debug)]
-pub(crate) struct FenceTargets {
+pub struct FenceTargets {
     pub id: String,
     pub agent: String,
     /// Lowercase node names; `None` if the device must be queried.
     pub targets: Option<BTreeSet<String>>,
 }
 
-pub(crate) fn fence_targets(cib: &Element, now: WallTime) -> Vec<FenceTargets> {
+pub fn fence_targets(cib: &Element, now: WallTime) -> Vec<FenceTargets> {
     let agents = Agents::default();
     let facts = Facts::new(cib, now, &agents);
     let described = |device: &Element| {
@@ -42,7 +42,7 @@ pub(crate) fn fence_targets(cib: &Element, now: WallTime) -> Vec<FenceTargets> {
 }
 
 /// Whether nodes are fenced by their own watchdogs.
-pub(crate) fn waits_for_watchdogs(cib: &Element, now: WallTime) -> bool {
+pub fn waits_for_watchdogs(cib: &Element, now: WallTime) -> bool {
     Facts::new(cib, now, &Agents::default()).waits_for_watchdogs()
 }
 

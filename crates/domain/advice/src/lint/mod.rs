@@ -15,7 +15,8 @@ mod spelling;
 use crate::risks::{Proof, Risk};
 use cib::schema::Issue;
 use cib::upgrade::{self, Event};
-pub(crate) use devices::{device_addresses, fence_targets, fencing_timeout_ms, waits_for_watchdogs};
+pub use devices::{FenceTargets, fence_targets, waits_for_watchdogs};
+pub(crate) use devices::{device_addresses, fencing_timeout_ms};
 use facts::Facts;
 pub use facts::agent;
 pub(crate) use facts::is_resource;
@@ -130,6 +131,11 @@ pub fn rule(name: &str) -> Option<&'static Rule> {
     rules().find(|rule| rule.id.eq_ignore_ascii_case(name) || rule.name == name)
 }
 
+/// Whether the cluster reads a resource's meta-attribute of this name.
+pub fn is_meta_attribute(name: &str) -> bool {
+    settings::Scope::Resource.kind(name).is_some()
+}
+
 /// The agents of a configuration's primitives.
 pub fn agents(cib: &Element) -> BTreeSet<AgentName> {
     let resources = cib.descend(&["configuration", "resources"]);
@@ -168,6 +174,9 @@ pub fn added([old, new]: [&Element; 2], now: WallTime, agents: &Agents, is_filte
         let known: BTreeSet<_> =
             lint(old, now, agents, &ignored).into_iter().map(|it| (it.rule.id, it.text)).collect();
         findings.retain(|finding| !known.contains(&(finding.rule.id, finding.text.clone())));
+        // The first fence device takes none away from the other nodes.
+        let had_no_device = known.iter().any(|(id, _)| *id == "SL002");
+        findings.retain(|finding| !(had_no_device && finding.rule.id == "SL003"));
     }
     findings
 }

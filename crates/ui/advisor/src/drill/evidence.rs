@@ -3,32 +3,14 @@
 
 use super::show_progress;
 use crate::rehearse;
-use ::advice::drill::inspection::{Inspection, Inspections};
+use ::advice::drill::inspection::Inspections;
 use ::advice::drill::{Evidence, Ring};
 use ::advice::health::bundle_of;
 use ::advice::replicated::{Answer, Question};
-use ipc::ClientOptions;
-use ipc::blocking::Client;
-use messages::controller::Envelope;
-use messages::inspection::{self, Request, THINGS_BYTES_MAX};
-use model::CompatLevel;
-use scheduler::{Cluster, Node, NodeKind};
+use messages::inspection::{self, THINGS_BYTES_MAX};
+use reports::inspections::{Answers, UNSUPPORTED, ask, connect};
+use scheduler::{Cluster, NodeKind};
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
-
-const CLIENT: &str = "systole-drill";
-/// The time for a reply to arrive after a node's checks have timed out.
-const GRACE: Duration = Duration::from_secs(4);
-const UNSUPPORTED: &str = "it runs Pacemaker";
-
-#[derive(Default)]
-struct Answers {
-    inspections: Inspections,
-    /// The nodes that have not answered.
-    silent: Vec<String>,
-    /// The nodes whose controllers know no inspections.
-    foreign: Vec<String>,
-}
 
 pub(super) fn gather(cluster: &Cluster, timeout_s: u32) -> Evidence {
     show_progress("checking the nodes");
@@ -80,7 +62,7 @@ fn unchanged(cluster: &Cluster, ring: Ring) -> Result<Ring, String> {
 
 /// Asks a node for the digest of its machine; `None` if it does not say, as under Pacemaker or release 0.4.0.
 pub(crate) fn machine_of(cluster: &Cluster, node: &str, timeout_s: u32) -> Option<u64> {
-    let mut client = Client::connect("crmd", &ClientOptions::from_environment()).ok()?;
+    let mut client = connect().ok()?;
     let node = cluster.node(cluster.node_named(node)?);
     let answers = ask(&mut client, cluster, &[node], timeout_s, Some(inspection::IDENTITY)).ok()?;
     answers.inspections.reports().find_map(|(_, report)| report.machine)
@@ -88,8 +70,7 @@ pub(crate) fn machine_of(cluster: &Cluster, node: &str, timeout_s: u32) -> Optio
 
 /// Asks for the needs of all resources, and then for the facts.
 fn ask_nodes(cluster: &Cluster, timeout_s: u32) -> Result<Answers, String> {
-    let mut client =
-        Client::connect("crmd", &ClientOptions::from_environment()).map_err(|error| error.to_string())?;
+    let mut client = connect()?;
     let mut nodes = Vec::from_iter(
         cluster.nodes.iter().filter(|node| node.state.online && bundle_of(cluster, node).is_none()),
     );
@@ -106,46 +87,6 @@ fn ask_nodes(cluster: &Cluster, timeout_s: u32) -> Result<Answers, String> {
                 (first, failure) => *first = failure,
             });
         }
-    }
-    Ok(answers)
-}
-
-/// Asks all nodes at once, so that any number of hung ones cost one timeout.
-fn ask(
-    client: &mut Client,
-    cluster: &Cluster,
-    nodes: &[&Node],
-    timeout_s: u32,
-    things: Option<&str>,
-) -> Result<Answers, String> {
-    let (mut awaited, mut answers) = (BTreeMap::new(), Answers::default());
-    for &node in nodes {
-        let host = node.connection.and_then(|id| cluster.node_of(id)).map_or(node, |host| cluster.node(host));
-        let request = Request {
-            node: node.name.to_string(),
-            timeout_s: timeout_s.into(),
-            things: things.map(str::to_owned),
-        }
-        .to_envelope(&host.name, CLIENT);
-        client
-            .request(&request.to_xml(CLIENT, CompatLevel::NEWEST.feature_set()), Some(GRACE))
-            .map_err(|error| error.to_string())?;
-        awaited.insert(request.reference, node.name.to_string());
-    }
-    let deadline = Instant::now() + Duration::from_secs(timeout_s.into()) + GRACE;
-    while !awaited.is_empty()
-        && let Ok(Some(event)) = client.next_event(Some(deadline.saturating_duration_since(Instant::now())))
-    {
-        let Ok(reply) = Envelope::from_xml(&event) else { continue };
-        let Some(node) = awaited.remove(&reply.reference) else { continue };
-        let result = inspection::result(&reply);
-        answers.foreign.extend(result.is_none().then(|| node.clone()));
-        let result = result.unwrap_or(Err(UNSUPPORTED));
-        answers.inspections.0.insert(node, result.map(Inspection::from_xml).map_err(str::to_owned));
-    }
-    for node in awaited.into_values() {
-        answers.inspections.0.insert(node.clone(), Err(format!("it did not answer within {timeout_s} s")));
-        answers.silent.push(node);
     }
     Ok(answers)
 }
