@@ -97,7 +97,7 @@ pub const ALL: &[Program] = &[
     inner("lint", "find risky settings in a configuration", advisor::lint::main)
         .documented(advisor::lint::command)
         .with_page("systole-lint"),
-    inner("config", "list, undo, apply, back up and restore configurations", config::main)
+    inner("config", "show, edit, undo, apply or back up the configuration", config::main)
         .documented(config::command)
         .with_page("systole-config"),
     inner("service", "add, change or remove a service", config::service::main)
@@ -225,8 +225,8 @@ const fn inner(name: &'static str, about: &'static str, main: fn(Vec<OsString>) 
 /// The commands of `--help`, by task.
 pub const EVERYDAY: [(&str, &[&str]); 3] = [
     ("Look", &["status", "explain", "logs", "history"]),
-    ("Services", &["start", "stop", "restart", "move", "cleanup", "maintenance"]),
-    ("Cluster", &["cluster", "node", "config", "drill", "notify"]),
+    ("Services", &["service", "start", "stop", "restart", "move", "cleanup", "maintenance"]),
+    ("Cluster", &["cluster", "node", "fence", "config", "drill", "notify"]),
 ];
 
 /// Finds the program that is installed under a name.

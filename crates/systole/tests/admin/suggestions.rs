@@ -29,6 +29,7 @@ const COMPLETIONS: &[(&str, &str)] = &[
     ("crm_mon --include=attributes", "-1"),
     ("crm_node --remove", "ghost --force"),
     ("crm_resource --move", "--resource db"),
+    ("systole config apply --base db db", "--help"),
     ("systole cluster add-link", "--help"),
     ("systole config edit", "--help"),
     ("systole config restore", "saved.xml"),

@@ -194,6 +194,14 @@ impl Change {
         Ok(change)
     }
 
+    /// Takes a file that was a copy of the current configuration when `revisions` was opened.
+    pub fn edit(revisions: &mut Revisions, file: &Path) -> Result<Change, Failure> {
+        let (base, proposed) = (revisions.current_document(), Document::read(file, &revisions.current)?);
+        let mut change = Change::new(revisions, "systole-edit".to_owned(), base, proposed)?;
+        change.doubt_state(revisions)?;
+        Ok(change)
+    }
+
     fn apply_to_found_base(
         revisions: &mut Revisions,
         file: &Path,

@@ -8,6 +8,7 @@ mod change;
 mod commit;
 pub mod compat_level;
 mod document;
+mod editor;
 mod lineage;
 mod log;
 mod merging;
@@ -15,6 +16,7 @@ mod revisions;
 mod safeguards;
 pub mod service;
 mod set_aside;
+mod show;
 mod state;
 mod statements;
 pub mod validate;
@@ -32,7 +34,11 @@ use revisions::Revisions;
 use statements::Syntax;
 use std::path::PathBuf;
 
-/// List, compare, undo, apply, back up and restore configurations
+/// Show, edit, undo, apply, back up and restore the configuration
+///
+/// 'show [NAME]' prints it, or one resource or node with its constraints. Secrets are masked.
+///
+/// 'edit' opens it in the editor that VISUAL or EDITOR names, and applies your changes.
 ///
 /// 'log' lists the last changes. Each has a revision, ADMIN_EPOCH.EPOCH; a node keeps the last 100
 /// changes by people.
@@ -63,11 +69,9 @@ use std::path::PathBuf;
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
-Edit the configuration while others work on it:
+Edit the configuration, also while others work on it:
 
-\tsystole config backup new.xml
-\t$EDITOR new.xml
-\tsystole config apply new.xml
+\tsystole config edit
 
 Take the change back:
 
@@ -85,17 +89,18 @@ struct Options {
     /// Remove this setting, or "notifications", "acls" or "fencing", if FILE lacks it (with apply and restore; repeatable)
     #[arg(long, value_name = "NAME")]
     remove: Vec<String>,
-    /// Do not mask passwords and other secrets (with log and diff)
+    /// Do not mask passwords and other secrets (with show, log and diff)
     #[arg(long)]
     show_secrets: bool,
-    /// "crm" writes crmsh's syntax (with backup and diff). Input is recognized by its content
-    #[arg(long, value_name = "SYNTAX", default_value = "xml")]
-    syntax: Syntax,
+    /// "xml" (default), or "crm" for crmsh's syntax (default with show; with edit, backup and diff, it needs crmsh). Input is recognized
+    /// by its content
+    #[arg(long, value_name = "SYNTAX")]
+    syntax: Option<Syntax>,
     /// The number of changes to list (with log; 0 for all, including those of agents)
     #[arg(long, value_name = "N", default_value_t = 20)]
     limit: usize,
     /// The subcommand
-    #[arg(value_name = "SUBCOMMAND", value_parser = ["log", "diff", "undo", "apply", "backup", "restore", "dismiss"])]
+    #[arg(value_name = "SUBCOMMAND", value_parser = ["show", "edit", "log", "diff", "undo", "apply", "backup", "restore", "dismiss"])]
     subcommand: Option<String>,
     /// Revisions, configurations that were set aside, or files ("-" for stdin)
     #[arg(value_name = "ARGUMENT")]
@@ -105,7 +110,8 @@ struct Options {
 impl Tool for Options {
     const NAME: &'static str = "config";
     const CALL: &'static str = "systole config";
-    const USAGE: &'static str = "[OPTION...] log|diff|undo|apply|backup|restore|dismiss [ARGUMENT...]";
+    const USAGE: &'static str =
+        "[OPTION...] show|edit|log|diff|undo|apply|backup|restore|dismiss [ARGUMENT...]";
     output::shared_options!(change.common);
 }
 
@@ -120,11 +126,17 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         return Err(Failure::usage("--remove is an option of 'apply' and 'restore'"));
     }
     let open = || Revisions::open(Connection::new("systole-config"), &options.include, options.show_secrets);
+    let syntax = options.syntax.unwrap_or(if subcommand == "show" { Syntax::Crm } else { Syntax::Xml });
     let change = match (subcommand, options.arguments.as_slice()) {
+        ("show", name @ ([] | [_])) => {
+            let name = name.first().map(|name| name.to_string_lossy());
+            return show::show(name.as_deref(), syntax, options.show_secrets, out);
+        }
+        ("edit", []) => return editor::edit(&mut open()?, syntax, &options.change, out),
         ("log", []) => return log::show(&mut open()?, options.limit, out),
-        ("diff", names @ ([] | [_] | [_, _])) => return log::diff(&mut open()?, names, options.syntax, out),
+        ("diff", names @ ([] | [_] | [_, _])) => return log::diff(&mut open()?, names, syntax, out),
         ("backup", file @ ([] | [_])) if !options.change.consent.dry_run => {
-            return backup::save(file.first(), options.syntax, out);
+            return backup::save(file.first(), syntax, out);
         }
         ("dismiss", [name]) if !options.change.consent.dry_run => {
             return set_aside::dismiss(Connection::new("systole-config"), name, out);
@@ -134,7 +146,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         ("restore", [name]) => Change::restore(&mut open()?, name, &options.remove)?,
         _ => {
             return Err(Failure::usage(
-                "expected 'log', 'diff [FROM [TO]]', 'undo [REVISION]', 'apply FILE', 'backup [FILE]', 'restore FILE' or 'dismiss NAME'",
+                "expected 'show [NAME]', 'edit', 'log', 'diff [FROM [TO]]', 'undo [REVISION]', 'apply FILE', 'backup [FILE]', 'restore FILE' or 'dismiss NAME'",
             ));
         }
     };

@@ -12,6 +12,7 @@ pub mod inspections;
 pub mod json;
 pub mod lint;
 mod misspelt;
+pub mod objects;
 mod overview;
 pub mod places;
 pub mod plan;
@@ -20,6 +21,7 @@ pub mod records;
 pub mod replication;
 mod sandbox;
 pub mod secrets;
+pub mod statements;
 pub mod verdict;
 mod waiting;
 

@@ -4,7 +4,6 @@
 mod cibadmin;
 mod crm;
 mod difference;
-mod objects;
 mod pcs;
 mod steps;
 
@@ -157,7 +156,7 @@ fn between(old: &Element, new: &Element, program: Program) -> Vec<String> {
     let is_free = |object: &Element| !is_referred_to(object, &referred);
     let is_made = |section: &Section<'_>, object: &Element| match program {
         Program::Cibadmin => false,
-        Program::Crm => is_free(object) && crm::object_lines(section.name, object).is_some(),
+        Program::Crm => is_free(object) && reports::statements::object_lines(section.name, object).is_some(),
         Program::Pcs => is_free(object) && pcs::creation(section.name, object).is_some(),
     };
     let steps = steps(&sections, is_made);

@@ -3,8 +3,8 @@
 //! `cibadmin`.
 
 use super::has_value;
-use super::objects::{Pairs, Primitive, Resource, Rest, pairs};
 use super::steps::{Action, Step};
+use reports::objects::{Pairs, Primitive, Resource, Rest, pairs};
 use shell_quoting::quote;
 use xml::Element;
 

@@ -5,7 +5,7 @@
 use xml::Element;
 
 /// The unconsumed attributes and children of an element. Any that remain at the end prevent its conversion.
-pub(super) struct Rest<'c> {
+pub struct Rest<'c> {
     attributes: Vec<(&'c str, &'c str)>,
     children: Vec<&'c Element>,
 }
@@ -51,10 +51,10 @@ impl<'c> Rest<'c> {
 }
 
 /// Names and values.
-pub(super) type Pairs<'c> = Vec<(&'c str, &'c str)>;
+pub type Pairs<'c> = Vec<(&'c str, &'c str)>;
 
 /// Returns a set's pairs, or `None` if it has anything else, such as a rule or score.
-pub(super) fn pairs(set: &Element) -> Option<Pairs<'_>> {
+pub fn pairs(set: &Element) -> Option<Pairs<'_>> {
     let mut rest = Rest::of(set)?;
     rest.attribute("id")?;
     let mut pairs = Vec::new();
@@ -68,7 +68,7 @@ pub(super) fn pairs(set: &Element) -> Option<Pairs<'_>> {
     Some(pairs)
 }
 
-pub(super) struct Primitive<'c> {
+pub struct Primitive<'c> {
     pub id: &'c str,
     pub class: &'c str,
     pub provider: Option<&'c str>,
@@ -116,7 +116,7 @@ impl<'c> Primitive<'c> {
 }
 
 /// A resource and its children.
-pub(super) enum Resource<'c> {
+pub enum Resource<'c> {
     Primitive(Primitive<'c>),
     Group { id: &'c str, members: Vec<Primitive<'c>>, meta: Pairs<'c> },
     Clone { id: &'c str, inner: Box<Resource<'c>>, meta: Pairs<'c> },
