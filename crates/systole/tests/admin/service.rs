@@ -15,12 +15,13 @@ fn a_service_is_added_changed_and_removed() {
             the_nodes_are_asked_first,
             a_removal_stops_first,
             a_device_is_changed,
+            a_failed_start_is_reported,
         ],
     );
 }
 
 fn a_second_addition_does_nothing(site: &Site) -> Result<()> {
-    site.prints(0, ADD, "Applied as revision")?;
+    site.prints(0, ADD, "shop runs on n")?;
     ensure!(site.calls()? == [format!("start shop {}", site.node_of("shop")?)]);
     site.prints(0, ADD, "Nothing to do")?;
     site.ok("systole service set shop migration-threshold=5")?;
@@ -46,7 +47,7 @@ fn a_removal_stops_first(site: &Site) -> Result<()> {
     site.ok("systole service remove shop --yes")?;
     let calls = site.calls()?;
     ensure!(calls[..2] == [format!("stop db {db}"), format!("stop shop {shop}")], "{calls:?}");
-    ensure!(calls.len() == 3 && !site.configuration()?.contains("shop"), "{calls:?}");
+    ensure!(calls.len() == 3 && !site.configuration()?.contains("\"shop\""), "{calls:?}");
     site.prints(0, "systole service remove shop", "Nothing to do")
 }
 
@@ -59,4 +60,21 @@ fn a_device_is_changed(site: &Site) -> Result<()> {
     site.calls()?;
     ensure!(!site.ok("stonith_admin --list n1")?.contains("second"));
     site.ok("systole fence remove second").map(drop)
+}
+
+fn a_failed_start_is_reported(site: &Site) -> Result<()> {
+    site.ok("touch fail.bad.start.n1 fail.bad.start.n2 fail.bad.start.n3 gate.slow.start")?;
+    let said = site.exits(1, "systole service add bad --agent ocf:test:thing")?;
+    ensure!(said.contains("bad has failed") && said.contains("the change stays"), "{said}");
+    site.ok("systole service remove bad")?;
+
+    site.ok(&format!(
+        "cibadmin -Q | sed \"s|<resources>|&{}|\" | systole config apply --no-wait -",
+        thing("slow")
+    ))?;
+    site.await_call("start slow")?;
+    site.ok("rm gate.slow.start")?;
+    site.calls()?;
+    site.prints(0, "systole config undo --yes --output-as=json", "\"result\": \"done\"")?;
+    site.prints(0, "cat calls", "stop slow")
 }

@@ -33,6 +33,7 @@ const COMPLETIONS: &[(&str, &str)] = &[
     ("systole cluster add-link", "--help"),
     ("systole config edit", "--help"),
     ("systole config restore", "saved.xml"),
+    ("systole config undo db", "--help"),
     ("systole drill", "|| [ $? -eq 2 ]"),
     // An ordinary user's cluster cannot isolate agents, so the result is "unknown".
     ("systole drill n2", "|| [ $? -eq 3 ]"),

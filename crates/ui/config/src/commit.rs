@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Makes a change in the current configuration, shows its plan, asks, and writes it.
+//! Makes a change in the current configuration, shows its plan, asks, writes it, and waits for the cluster.
 //!
 //! The write fails if the configuration is no longer the one that was planned for. All steps are then repeated, and the
 //! user is asked again if the new plan has an interruption that they have not accepted.
 
 use super::revisions::revision_of;
+use advice::plan::{Effect, Plan};
 use cib_client::CibLocation;
 use cib_client::filtered::{is_filtered, without_definition_changes};
 use diagnostics::Failure;
@@ -15,7 +16,7 @@ use output::command_line::CommonOptions;
 use output::confirm::{Consent, confirm};
 use output::{Entry, Message, Output, style};
 use reports::plan::{Prediction, Status, predict};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// Limit on the repetitions for concurrent changes.
@@ -28,6 +29,9 @@ pub(super) struct ChangeOptions {
     pub common: CommonOptions,
     #[command(flatten)]
     pub consent: Consent,
+    /// Return as soon as the change is written, before the cluster has acted on it
+    #[arg(long)]
+    no_wait: bool,
 }
 
 /// Returns a CIB with the change, and notes on it. The output takes the details of a refusal.
@@ -98,7 +102,8 @@ pub(super) fn commit(
         };
         let configuration = new.child_or_insert("configuration").clone();
         let prediction = predict(&view, configuration, Status::Present, is_filtered, style, out)?;
-        let risks = risks(&prediction, &change, &new);
+        let (risks, awaited) =
+            (risks(&prediction, &change, &new), awaited(prediction.plan(), &current, &new));
         // What is left after the stop is a part of the plan that was shown.
         if !(has_stopped && risks.is_subset(&accepted)) {
             report.prediction = Some(prediction);
@@ -119,11 +124,12 @@ pub(super) fn commit(
         } else if connection.write(&current, &new, Guard::Configuration)? {
             let before = revision_of(&current);
             let raise = i32::from(new.child("configuration") != current.child("configuration"));
-            return report.end(
-                "applied",
-                Some(RevisionId { epoch: before.epoch.saturating_add(raise), ..before }),
-                out,
-            );
+            let revision = RevisionId { epoch: before.epoch.saturating_add(raise), ..before };
+            report.end("applied", Some(revision), out)?;
+            return match awaited.filter(|_| is_live() && !options.no_wait) {
+                Some(resources) => report.settle(resources, revision, out),
+                None => Ok(ExitCode::OK),
+            };
         }
     }
     Err(Failure::new(ExitCode::TIMEOUT, "the configuration keeps changing; nothing was changed"))
@@ -157,6 +163,24 @@ fn resources(cib: &Element) -> impl Iterator<Item = &Element> {
 
 fn ids_of<'c>(elements: impl Iterator<Item = &'c Element>) -> impl Iterator<Item = &'c str> {
     elements.flat_map(Element::descendants).filter_map(Element::id)
+}
+
+/// Returns the resources that have to run once the cluster has acted; `None` if the change gives it nothing to do. They are those that
+/// the change edits or sets in motion, except where its plan has announced a stop.
+fn awaited(plan: &Plan, current: &Element, new: &Element) -> Option<Vec<String>> {
+    let caused = || plan.outcomes.iter().filter(|it| !it.in_baseline && it.effect != Effect::Untouched);
+    let (stopped, moving): (Vec<_>, Vec<_>) = caused().partition(|outcome| outcome.effect == Effect::Stopped);
+    let [stopped, moving] =
+        [stopped, moving].map(|all| BTreeSet::from_iter(all.into_iter().map(|it| base_name(&it.resource))));
+    let before = BTreeMap::from_iter(resources(current).map(|resource| (resource.id(), resource)));
+    let is_among =
+        |resource: &Element, ids: &BTreeSet<&str>| ids_of([resource].into_iter()).any(|id| ids.contains(id));
+    let touched = resources(new).filter(|it| before.get(&it.id()) != Some(it) || is_among(it, &moving));
+    let awaited = Vec::from_iter(
+        touched.filter(|it| !is_among(it, &stopped)).filter_map(Element::id).map(str::to_owned),
+    );
+    let has_steps = plan.steps.iter().any(|step| !plan.baseline_steps.contains(step));
+    (has_steps || !awaited.is_empty()).then_some(awaited)
 }
 
 /// Returns the reasons to ask the user.
@@ -215,6 +239,32 @@ impl Report<'_> {
             let _ = out.info(&line).and_then(|()| out.flush());
             self.steps.push(line);
         })
+    }
+
+    fn settle(
+        &mut self,
+        resources: Vec<String>,
+        revision: RevisionId,
+        out: &mut Output<'_>,
+    ) -> Result<ExitCode, Failure> {
+        out.flush()?;
+        let result = self.follow(Operation::Settle { resources }, out);
+        let word = match &result {
+            Ok(()) => "done",
+            // As without quorum: the change is made, and nothing shows that it has failed.
+            Err(failure) if failure.code == ExitCode::UNSATISFIED => "unknown",
+            Err(_) => "failed",
+        };
+        let steps = self.steps.drain(..).map(|line| Entry::new("step").text(line));
+        out.add_once(Entry::new("operation").attr("result", word).items(steps));
+        let Err(failure) = result else { return out.info("Done").map(|()| ExitCode::OK) };
+        let reason = failure.text.clone().unwrap_or_else(|| failure.code.to_string());
+        if failure.code == ExitCode::UNSATISFIED {
+            out.warn(format_args!("warning: {reason}"));
+            return Ok(ExitCode::OK);
+        }
+        let text = format!("{reason}; the change stays, and 'systole config undo {revision}' takes it back");
+        Err(Failure { text: Some(text), ..failure })
     }
 
     fn add_plan(&self, out: &mut Output<'_>) {

@@ -57,10 +57,12 @@ use std::path::PathBuf;
 /// If nodes join whose configurations have diverged, the losing one is set aside, and 'systole status' gives its NAME.
 /// 'diff NAME' shows the changes that it had, 'apply NAME' makes them, and 'dismiss NAME' deletes it.
 ///
-/// Each change shows its plan first, asks if it interrupts a service or adds a danger, and is made atomically. What
-/// agents have written, standby and maintenance stay as they are unless they are named.
+/// Each change shows its plan first, asks if it interrupts a service or adds a danger, and is made atomically. The
+/// command then waits until the cluster has acted on it. What agents have written, standby and maintenance stay as they
+/// are unless they are named.
 ///
-/// Exit codes: 0 if it is done, or there is nothing to do; 4 if ACLs forbid it; 78 if the result is invalid; 103 for a
+/// Exit codes: 0 if it is done, or there is nothing to do; 1 or 124 if the change was made but a service that it affects does not
+/// run; 4 if ACLs forbid it; 78 if the result is invalid; 103 for a
 /// conflict, or if the base of FILE is unknown; 105 if there is no such revision; 107 if it was not confirmed.
 #[allow(
     rustdoc::broken_intra_doc_links,

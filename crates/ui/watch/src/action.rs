@@ -126,7 +126,7 @@ pub const KINDS: [Kind; 20] = [
     kind(
         "replace",
         Needs::Nothing,
-        &["systole", "config", "apply", "--yes", "--base=current", "-"],
+        &["systole", "config", "apply", "--yes", "--no-wait", "--base=current", "-"],
         "Replace the configuration, except for its state",
     ),
     kind("command", Needs::Nothing, &[], "Run a command suggested by explain"),

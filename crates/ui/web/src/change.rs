@@ -134,8 +134,7 @@ impl Change {
     pub fn action(&self) -> Action {
         match self {
             Change::Simulated { action, .. } => action.clone(),
-            Change::Planned(command) if command.is_operation => command.with(&["--yes", "--no-wait"]),
-            Change::Planned(command) => command.with(&["--yes"]),
+            Change::Planned(command) => command.with(&["--yes", "--no-wait"]),
         }
     }
 

@@ -88,9 +88,9 @@ impl Command {
             Command::NodeRestart => format!(
                 "node restart {primary} --timeout 2min --exec 'ssh \"$1\" systemctl restart pacemaker'"
             ),
-            Command::Apply => "config apply /root/edited.xml".to_owned(),
-            Command::Undo => "config undo".to_owned(),
-            Command::Restore => "config restore /root/backup.xml".to_owned(),
+            Command::Apply => "config apply --no-wait /root/edited.xml".to_owned(),
+            Command::Undo => "config undo --no-wait".to_owned(),
+            Command::Restore => "config restore --no-wait /root/backup.xml".to_owned(),
             Command::Refresh => return "crm_resource --refresh >&2".to_owned(),
         };
         format!("systole {arguments} --yes --output-as=json")

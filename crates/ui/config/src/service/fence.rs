@@ -25,7 +25,7 @@ use output::command_line::Tool;
 /// Nothing is changed unless the settings fit the agent, and each node has the agent. A second run does nothing, and
 /// 'systole config undo' takes a change back.
 ///
-/// Exit codes: 0 if it is done, or there is nothing to do; 1 if the change was made but the device does not work; 4 if
+/// Exit codes: 0 if it is done, or there is nothing to do; 1 or 124 if the change was made but the device does not work; 4 if
 /// ACLs forbid it; 105 for an unknown name; 107 if it was not confirmed; 113 if it was refused before any change.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:

@@ -7,6 +7,7 @@ mod device;
 mod edit;
 pub mod fence;
 mod find;
+mod pairs;
 mod removal;
 mod review;
 mod setting;
@@ -43,7 +44,7 @@ use xml::Element;
 /// Nothing is changed unless the settings fit the agent, and each node has the agent, the unit and the address's network.
 /// A second run does nothing, and 'systole config undo' takes a change back.
 ///
-/// Exit codes: 0 if it is done, or there is nothing to do; 1 if the change was made but the service does not run; 4 if
+/// Exit codes: 0 if it is done, or there is nothing to do; 1 or 124 if the change was made but the service does not run; 4 if
 /// ACLs forbid it; 105 for an unknown name; 107 if it was not confirmed; 113 if it was refused before any change.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
@@ -156,9 +157,12 @@ fn add(options: &Options, name: &str, out: &mut Output<'_>) -> Result<ExitCode, 
 
 fn set(options: &Options, name: &str, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let session = Session::for_resource(Sort::Service, name)?;
-    let mut settings = settings(options, &session.agents)?;
-    settings.extend(options.address.iter().flat_map(Address::settings));
-    session.change(|cib| edit::with_settings(cib, name, &settings, &session.agents), &options.shared, out)
+    let settings = settings(options, &session.agents)?;
+    let edit = |cib: &Element| {
+        let cib = edit::with_settings(cib, name, &settings, &session.agents)?;
+        options.address.iter().try_fold(cib, |cib, address| edit::with_address(&cib, name, address))
+    };
+    session.change(edit, &options.shared, out)
 }
 
 fn remove(

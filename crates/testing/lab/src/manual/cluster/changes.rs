@@ -12,7 +12,10 @@ const RING: &str = "corosync-quorumtool -s | grep '^Ring ID'";
 pub fn grow(site: &mut Site) -> Result<()> {
     expect(site, "node1", "add node3 --yes", 113, "no fence device is configured for node3")?;
     save_site(site, &["watchdog"])?;
-    site.run("node1", "systole config apply --yes /root/site.crm >&2; cibsecret stash power1 password >&2")?;
+    site.run(
+        "node1",
+        "systole config apply --yes --no-wait /root/site.crm >&2; cibsecret stash power1 password >&2",
+    )?;
     site.server()?;
     let before = site.tally()?;
     enter(site, ADD)?;
