@@ -108,7 +108,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("top", "advice model status watch xml"),
     (
         "lifecycle",
-        "agents ipc advice cib-client cluster compat corosync-conf diagnostics model output runtime scheduler xml",
+        "advisor operations agents ipc advice cib-client cluster compat corosync-conf diagnostics model output runtime scheduler xml",
     ),
     (
         "tune",

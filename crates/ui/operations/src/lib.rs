@@ -20,5 +20,5 @@ pub use cleanup::controller_refusal;
 pub use connection::{Connection, patch_versions};
 pub use fencer::confirm_off;
 pub use merge::HOLD_PREFIX;
-pub use system::preview;
+pub use system::{perform, preview};
 pub use worker::{Follow, WORKER, WORKER_COMMAND, run, worker};

@@ -37,6 +37,15 @@ pub fn preview(job: &Job) -> Result<Preview, Failure> {
     core::preview(job, &mut System::new(job, &AtomicUsize::new(0), &mut drop))
 }
 
+/// Carries out an operation in this process, without a question. For a caller that has the user's consent, and outlives a terminal itself.
+pub fn perform(operation: Operation) -> Result<(), Failure> {
+    let job = Job { operation, timeout: None };
+    let Preview { operation, refusal, .. } = preview(&job)?;
+    let Some(operation) = operation else { return Ok(()) };
+    refusal.map_or(Ok(()), Err)?;
+    execute(&Job { operation, ..job }, &AtomicUsize::new(0), &mut drop)
+}
+
 /// Carries out a job in this process.
 pub(crate) fn execute(job: &Job, signal: &AtomicUsize, report: &mut dyn FnMut(Event)) -> Result<(), Failure> {
     core::execute(job, std::process::id(), &mut System::new(job, signal, report))

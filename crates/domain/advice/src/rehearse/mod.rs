@@ -180,7 +180,7 @@ pub fn real_test_blocker(cluster: &scheduler::Cluster, votes: &Votes, node: &str
         return Some(format!("{node} is not online"));
     }
     if !state.standby {
-        return Some(format!("{node} is not in standby: run 'crm_standby --node {node} --update on' first"));
+        return Some(format!("{node} is not in standby: run 'systole node drain {node}' first"));
     }
     let runs: Vec<&str> = state.running.iter().map(|resource| &*cluster.resource(*resource).id).collect();
     if !runs.is_empty() {

@@ -115,6 +115,17 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     Ok(ExitCode::new(report.readiness().level().code()))
 }
 
+/// Drills the running cluster, for `systole cluster`. Returns the report, as a failure if it has found an obstacle.
+pub fn live(skips_links: bool) -> Result<String, Failure> {
+    let mut options: Options = output::command_line::parsed(&["drill".into()]).map_err(Failure::usage)?;
+    options.skip.extend(skips_links.then(|| "link".to_owned()));
+    let (mut text, mut errors) = (Vec::new(), io::sink());
+    let code =
+        work(&options, &mut Output::new("drill", "", output::Format::Text, false, &mut text, &mut errors))?;
+    let text = String::from_utf8_lossy(&text).into_owned();
+    if code == ExitCode::OK { Ok(text) } else { Err(Failure::new(code, text.trim_end())) }
+}
+
 fn select(options: &Options, cluster: &Cluster, evidence: &Evidence) -> Result<Vec<Fault>, Failure> {
     let mut faults = Fault::singles(cluster, evidence);
     if options.pairs {

@@ -14,9 +14,9 @@ use cib_client::live;
 use clap::Parser;
 use diagnostics::Failure;
 use model::{ExitCode, NodeName, WallTime};
-use output::Output;
 use output::command_line::{CommonOptions, Tool};
 use output::style;
+use output::{Message, Output};
 use report::Report;
 use reports::now;
 use stage::Stage;
@@ -27,6 +27,9 @@ use xml::Element;
 const WARNINGS: ExitCode = ExitCode::new(1);
 /// Exit code if any node could not be fenced.
 const DANGERS: ExitCode = ExitCode::new(2);
+
+/// The default time for a device to answer.
+pub(crate) const TIMEOUT_S: u32 = 20;
 
 /// Cluster-wide fencing lint rules. The device tests cover the other fencing rules.
 const RULES: [&str; 7] = ["SL001", "SL002", "SL005", "SL007", "SL008", "SL009", "SL019"];
@@ -55,9 +58,9 @@ Test the fence devices of all nodes:
 
 Fence node3 as a test:
 
-\tcrm_standby --node node3 --update on
+\tsystole node drain node3
 \tsystole rehearse --for-real node3
-\tcrm_standby --node node3 --delete")]
+\tsystole node undrain node3")]
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
@@ -68,7 +71,7 @@ struct Options {
     #[arg(long, requires = "for_real")]
     watchdog: bool,
     /// Timeout for each device test, in seconds
-    #[arg(short = 't', long, value_name = "S", default_value_t = 20)]
+    #[arg(short = 't', long, value_name = "S", default_value_t = TIMEOUT_S)]
     timeout: u32,
     /// Print only problems
     #[arg(short = 'q', long)]
@@ -88,31 +91,60 @@ impl Tool for Options {
 output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
-    let cib = live::query_cib().map_err(|error| Failure::new(error.exit_code(), error))?;
-    let now = now();
-    let parts = rehearse::target_plans(&cib, now, options.node.as_deref());
-    if let (Some(node), true) = (&options.node, parts.is_empty()) {
-        return Err(Failure::new(ExitCode::NOSUCH, format_args!("unknown node {node}")));
-    }
     if options.for_real {
-        let node = options.node.as_ref();
-        let node = node.ok_or_else(|| Failure::usage("--for-real requires NODE"))?;
-        let (cluster, _) = scheduler::unpack(&cib, now);
-        let target = real::check_target(&cluster, node, options.timeout)?;
-        if options.watchdog || rehearse::is_tested_by_watchdog(&cluster, &parts) {
-            return watchdog::test(&cib, now, &target, out);
-        }
-        return real::fence(options.timeout, &cluster, &target, &parts, out);
+        let node = options.node.as_ref().ok_or_else(|| Failure::usage("--for-real requires NODE"))?;
+        return out.emit(&*reset(node, options.watchdog, options.timeout)?).map(|()| ExitCode::OK);
     }
-    let trials = try_all(&mut Stage::open(options.timeout)?, &parts, &rehearse::hosts(&cib, now))?;
-    let report = judged(&cib, now, parts, trials, style(out, options.common.is_to_file()));
-    let code = match report.worst() {
+    let report = query(options.node.as_ref(), options.timeout, style(out, options.common.is_to_file()))?;
+    out.emit(&report)?;
+    Ok(match report.worst() {
         Some(Severity::Danger) => DANGERS,
         Some(Severity::Warning) => WARNINGS,
         Some(Severity::Notice) | None => ExitCode::OK,
-    };
-    out.emit(&report)?;
-    Ok(code)
+    })
+}
+
+fn plans(node: Option<&NodeName>, now: WallTime) -> Result<(Element, Vec<TargetPlan>), Failure> {
+    let cib = live::query_cib().map_err(|error| Failure::new(error.exit_code(), error))?;
+    match (node, rehearse::target_plans(&cib, now, node.map(|node| &**node))) {
+        (Some(node), parts) if parts.is_empty() => {
+            Err(Failure::new(ExitCode::NOSUCH, format_args!("unknown node {node}")))
+        }
+        (_, parts) => Ok((cib, parts)),
+    }
+}
+
+fn query(node: Option<&NodeName>, timeout_s: u32, style: output::Style) -> Result<Report, Failure> {
+    let now = now();
+    let (cib, parts) = plans(node, now)?;
+    let trials = try_all(&mut Stage::open(timeout_s)?, &parts, &rehearse::hosts(&cib, now))?;
+    Ok(judged(&cib, now, parts, trials, style))
+}
+
+fn reset(node: &NodeName, by_watchdog: bool, timeout_s: u32) -> Result<Box<dyn Message>, Failure> {
+    let now = now();
+    let (cib, parts) = plans(Some(node), now)?;
+    let (cluster, _) = scheduler::unpack(&cib, now);
+    let target = real::check_target(&cluster, node, timeout_s)?;
+    match by_watchdog || rehearse::is_tested_by_watchdog(&cluster, &parts) {
+        true => watchdog::test(&cib, now, &target),
+        false => real::fence(timeout_s, &cluster, &target, &parts),
+    }
+}
+
+/// Queries a node's fence devices, for `systole cluster`. Returns the warnings, and fails if it could not be fenced.
+pub fn query_devices(node: &NodeName) -> Result<String, Failure> {
+    let report = query(Some(node), TIMEOUT_S, output::Style::default())?;
+    match report.worst() {
+        Some(Severity::Danger) => Err(Failure::new(DANGERS, report.text(true).trim_end())),
+        Some(Severity::Warning) => Ok(report.text(true)),
+        Some(Severity::Notice) | None => Ok(String::new()),
+    }
+}
+
+/// Resets a node in standby, for `systole cluster`, and returns what that has shown.
+pub fn prove(node: &NodeName, by_watchdog: bool) -> Result<String, Failure> {
+    Ok(reset(node, by_watchdog, TIMEOUT_S)?.text(true))
 }
 
 /// Tests the devices of all nodes for a drill. A node that is `silent` would cost a timeout for each of its tests.

@@ -12,7 +12,7 @@ use diagnostics::Failure;
 use messages::fencer::POWER_TEST_CLIENT;
 use model::proof::{FenceTest, Pass};
 use model::{ExitCode, NodeName, OffEvidence, WallTime};
-use output::{Entry, Message, Output};
+use output::{Entry, Message};
 use scheduler::Cluster;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
@@ -84,8 +84,7 @@ pub(super) fn fence(
     cluster: &Cluster,
     target: &Target<'_>,
     parts: &[TargetPlan],
-    out: &mut Output<'_>,
-) -> Result<ExitCode, Failure> {
+) -> Result<Box<dyn Message>, Failure> {
     let node = target.node;
     // A node that hears of its own fencing leaves the cluster, which would look like a loss of power. For this client, it stays.
     let stage = &mut match cuts_power(parts) {
@@ -103,8 +102,7 @@ pub(super) fn fence(
             let settings = parts.first().map(|plan| proof::settings_digest(cluster, plan));
             let (at_s, by, machine) = (cluster.now.secs, passed.evidence, target.machine);
             record(FenceTest::Passed(Pass { at_s, by, machine, settings }))?;
-            out.emit(&passed)?;
-            Ok(ExitCode::OK)
+            Ok(Box::new(passed))
         }
         Err(Setback::Failed(why)) => {
             let failure = Failure::new(ExitCode::ERROR, &why);
@@ -258,11 +256,12 @@ pub(super) fn keep(cib: &Element, node: &NodeName, values: &[(&str, String)]) ->
 }
 
 impl Message for Proof {
-    fn text(&self, _quiet: bool) -> String {
+    fn text(&self, quiet: bool) -> String {
         let (node, took) = (&self.node, seconds(self.took_ms));
         let mut text = format!("{node} was off after {took}, confirmed by {}\n", self.witness);
         text += &match &self.stays_off {
-            None => format!("Powered on again. After it rejoins, run: crm_standby --node {node} --delete\n"),
+            None if quiet => String::new(),
+            None => format!("Powered on again. After it rejoins, run: systole node undrain {node}\n"),
             Some(why) => format!("Power it on manually: {why}\n"),
         };
         text

@@ -12,7 +12,7 @@ use model::lease;
 use model::proof::WATCHDOG_MACHINE_ATTRIBUTE;
 use model::sbd::{TEST_ATTRIBUTE, TEST_PROGRESS_ATTRIBUTE, WatchdogTest};
 use model::{ExitCode, NodeName, WallTime};
-use output::{Entry, Message, Output};
+use output::{Entry, Message};
 use std::time::{Duration, Instant};
 use xml::Element;
 
@@ -79,12 +79,7 @@ fn follow(
     }
 }
 
-pub(super) fn test(
-    cib: &Element,
-    now: WallTime,
-    target: &Target<'_>,
-    out: &mut Output<'_>,
-) -> Result<ExitCode, Failure> {
+pub(super) fn test(cib: &Element, now: WallTime, target: &Target<'_>) -> Result<Box<dyn Message>, Failure> {
     let node = target.node;
     let earlier = progress(node)?;
     update(node, Update::set(TEST_ATTRIBUTE, &now.secs.to_string()))?;
@@ -129,18 +124,15 @@ pub(super) fn test(
         (WATCHDOG_MACHINE_ATTRIBUTE, target.machine.unwrap_or(0).to_string()),
     ];
     keep(cib, node, &record)?;
-    out.emit(&Proof { node: node.clone(), test })?;
-    Ok(ExitCode::OK)
+    Ok(Box::new(Proof { node: node.clone(), test }))
 }
 
 impl Message for Proof {
-    fn text(&self, _quiet: bool) -> String {
+    fn text(&self, quiet: bool) -> String {
         let ([took, timeout], node) =
             ([self.test.unfed_ms, self.test.timeout_ms].map(|ms| seconds(ms.into())), &self.node);
-        format!(
-            "The watchdog of {node} fired after {took}; its timeout is {timeout}\n\
-             After it rejoins, run: crm_standby --node {node} --delete\n"
-        )
+        let result = format!("The watchdog of {node} fired after {took}; its timeout is {timeout}\n");
+        if quiet { result } else { format!("{result}After it rejoins, run: systole node undrain {node}\n") }
     }
 
     fn entry(&self) -> Option<Entry> {

@@ -47,6 +47,13 @@ impl From<String> for Fault {
     }
 }
 
+impl From<Failure> for Fault {
+    fn from(Failure { code, text, details }: Failure) -> Fault {
+        let lines = Vec::from_iter([text.unwrap_or_else(|| code.to_string())].into_iter().chain(details));
+        Fault { code: code.value(), text: lines.join("\n") }
+    }
+}
+
 #[derive(Default)]
 struct Agent {
     lock: Option<std::fs::File>,

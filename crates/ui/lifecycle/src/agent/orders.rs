@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The requests that act on the whole cluster. They run the commands that an administrator would, and return what is worth showing.
+//! The requests that act on the whole cluster. Each returns what is worth showing.
 
 use super::programs::{feed, run};
 use super::{AGENT, Fault, facts};
@@ -8,13 +8,12 @@ use crate::decide::plan::Step;
 use crate::decide::prove::UNIT;
 use crate::decide::view::{Node, Presence, Purpose, STANDBY_MARK};
 use model::{ExitCode, NodeName};
+use operations::{Operation, perform};
 use std::time::{Duration, Instant};
 
 /// A drain is refused while a database's replica catches up with the test before.
 const DRAIN_PATIENCE: Duration = Duration::from_secs(120);
 const DRAIN_PAUSE: Duration = Duration::from_secs(5);
-/// The exit code of `rehearse` if fencing would work, but not by every device.
-const REHEARSAL_WARNS: i32 = 1;
 
 fn state(node: &NodeName) -> Result<Node, Fault> {
     Ok(facts::view(&[])?.nodes.remove(node).ok_or_else(|| format!("the cluster has no node {node}"))?)
@@ -54,7 +53,7 @@ pub fn hold(node: &NodeName, purpose: Purpose) -> Result<(), Fault> {
     }
     let end = Instant::now() + DRAIN_PATIENCE;
     loop {
-        match run(&["systole", "node", "drain", "--yes", node]) {
+        match perform(Operation::Drain { node: node.to_string(), force: false }).map_err(Fault::from) {
             Err(fault) if fault.code == ExitCode::UNSATISFIED.value() && Instant::now() < end => {
                 std::thread::sleep(DRAIN_PAUSE)
             }
@@ -62,7 +61,7 @@ pub fn hold(node: &NodeName, purpose: Purpose) -> Result<(), Fault> {
             Err(fault) if !state(node)?.is_standby => {
                 return attribute(node, STANDBY_MARK, None).and(Err(fault));
             }
-            result => return result.map(drop),
+            result => return result,
         }
     }
 }
@@ -71,7 +70,7 @@ pub fn release(node: &NodeName) -> Result<String, Fault> {
     if state(node)?.held_for.is_none() {
         return Ok(format!("{node} stays in the standby that it had before"));
     }
-    run(&["systole", "node", "undrain", "--yes", node])?;
+    perform(Operation::Undrain { node: node.to_string() })?;
     attribute(node, STANDBY_MARK, None).map(|()| String::new())
 }
 
@@ -84,31 +83,19 @@ pub fn settle() -> Result<(), Fault> {
 }
 
 pub fn query_devices(node: &NodeName) -> Result<String, Fault> {
-    match run(&["systole", "rehearse", "--quiet", node]) {
-        Err(fault) if fault.code == REHEARSAL_WARNS => {
-            Ok(fault.text.lines().skip(1).collect::<Vec<_>>().join("\n"))
-        }
-        result => result.map(|_| String::new()),
-    }
+    Ok(advisor::rehearse::query_devices(node)?)
 }
 
 pub fn test_watchdog(node: &NodeName) -> Result<String, Fault> {
-    run(&["systole", "rehearse", "--for-real", "--watchdog", node]).map(|text| first_line(&text))
+    Ok(advisor::rehearse::prove(node, true)?)
 }
 
 pub fn test_device(node: &NodeName) -> Result<String, Fault> {
-    let text = run(&["systole", "rehearse", "--for-real", node])?;
-    // The second line says how to end the standby, unless the power is still off.
-    Ok(text.lines().filter(|line| !line.contains("crm_standby")).collect::<Vec<_>>().join("\n"))
-}
-
-/// The rest says how to end the standby.
-fn first_line(text: &str) -> String {
-    text.lines().next().unwrap_or_default().to_owned()
+    Ok(advisor::rehearse::prove(node, false)?)
 }
 
 pub fn drill(skips_links: bool) -> Result<String, Fault> {
-    run(if skips_links { &["systole", "drill", "--skip", "link"] } else { &["systole", "drill"] })
+    Ok(advisor::drill::live(skips_links)?)
 }
 
 /// The steps have only names of nodes and resources. systemd expands `$` in a command line, which none of those has.

@@ -17,8 +17,6 @@ pub fn run(words: &[&str]) -> Result<String, Fault> {
 pub fn feed(words: &[&str], input: &str) -> Result<String, Fault> {
     let (line, (program, arguments)) = (words.join(" "), words.split_first().unwrap_or((&"", &[])));
     let mut command = Command::new(program);
-    // These would turn the tools to a file or to another cluster.
-    ["CIB_file", "CIB_shadow", "CIB_port"].iter().for_each(|name| _ = command.env_remove(name));
     command
         .args(arguments)
         .env("PATH", PATH)

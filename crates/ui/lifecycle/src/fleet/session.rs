@@ -37,6 +37,8 @@ impl Session {
                 let mut command = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
                 // Ctrl-C must not end a step halfway, such as between a node's power-off and its power-on.
                 command.arg(AGENT).process_group(0);
+                // These would turn it to a file or to another cluster.
+                ["CIB_file", "CIB_shadow", "CIB_port"].iter().for_each(|name| _ = command.env_remove(name));
                 command
             }
         };
