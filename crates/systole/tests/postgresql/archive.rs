@@ -414,3 +414,24 @@ fn a_forced_promotion_is_repeated_after_the_archive_was_away() {
         database.until_says(last, "SELECT string_agg(n::text, ' ' ORDER BY n) FROM t", "1 2")
     });
 }
+
+#[test]
+fn a_second_forced_promotion_replaces_the_consent_of_the_first() {
+    Archive::test(|database, archive| {
+        let (last, _) = lose_all_but_one(database, archive, false)?;
+        let folder = archive.folder.display();
+        let hang = format!(
+            "case %p in *fetched) touch {folder}/begun; while test -e {folder}/slow; do sleep 1; done;; esac"
+        );
+        archive.set("slow", true)?;
+        database.set("restore_command", &format!("{hang}; cp {folder}/%f %p"))?;
+        database.tool("crm_resource", &["--wait"])?;
+        let command = format!("postgresql promote db-clone {last} --accept-loss --yes");
+        database.expect(&format!("{command} --no-wait"), 0, "Begun")?;
+        database.until("the replay", || archive.folder.join("begun").exists())?;
+        database.until_status_has(&format!("{last} recovering"))?;
+        database.expect(&format!("{command} --ignore-archive"), 0, "Withdrawing the consent")?;
+        archive.set("slow", false)?;
+        database.until_says(last, "SELECT string_agg(n::text, ' ' ORDER BY n) FROM t", "1")
+    });
+}

@@ -121,6 +121,12 @@ impl Cluster {
         lists.flat_map(|list| list.elements_named("lrm_resource"))
     }
 
+    /// Returns the resources of which a node has reported a second copy (rule T21).
+    pub(crate) fn second_copies_on(&self, node: NodeId) -> impl Iterator<Item = ResourceId> {
+        let reported = self.node(node).attributes.get(model::unit::SECOND_COPIES_ATTRIBUTE);
+        reported.into_iter().flat_map(|names| names.split(' ')).filter_map(|name| self.resource_named(name))
+    }
+
     pub(crate) fn uses_utilization(&self) -> bool {
         self.options.placement != PlacementStrategy::Default
     }

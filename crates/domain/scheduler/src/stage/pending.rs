@@ -8,7 +8,6 @@ use crate::resolve::Resolver;
 use crate::{Cluster, Correction, MetaKey, NodeId, ResourceId, Task};
 use graph::QUEUED_META;
 use model::ExecStatus;
-use model::unit::SECOND_COPIES_ATTRIBUTE;
 
 /// Keeps each pending start or promotion in the graph, with the pseudo-actions that complete it. The history reads as if it had
 /// succeeded, so whatever is ordered after it would begin at once. The repeated order joins the operation in progress (rule T4).
@@ -107,9 +106,7 @@ pub(super) fn mark_queued(cluster: &Cluster, mut resolver: Resolver<'_>, actions
         let first = state.pending_action.as_deref().map(Task::from).zip(state.pending_node);
         let ahead = state.pending_changes.iter().cloned().chain(first).find(is_ahead).map(|(task, _)| task);
         // An earlier plan may have begun the end of a second copy, which takes as long as a stop (rule T21).
-        let copies = action.node.and_then(|node| cluster.node(node).attributes.get(SECOND_COPIES_ATTRIBUTE));
-        let has_copy =
-            copies.is_some_and(|names| names.split(' ').any(|name| cluster.resource_named(name) == Some(id)));
+        let has_copy = action.node.is_some_and(|node| cluster.second_copies_on(node).any(|copy| copy == id));
         let Some(task) = ahead.or(has_copy.then_some(Task::Stop)) else { continue };
         let pending = resolver.resolve_operation(id, action.node, &task, 0, false);
         if let Some(timeout_ms) = pending.meta.get(MetaKey::Timeout.name()) {

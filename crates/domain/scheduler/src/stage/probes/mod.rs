@@ -14,7 +14,7 @@ use crate::{
 };
 use model::Role;
 use model::status::UNPROBED_META;
-use model::unit::{END_COPY_ACTION, SECOND_COPIES_ATTRIBUTE};
+use model::unit::END_COPY_ACTION;
 
 handler! {
     struct Prober { cluster: &, status: &mut, placement: &mut, actions: &mut, cache: &mut, report: &mut }
@@ -65,11 +65,10 @@ impl Prober<'_> {
     /// that depend on the real copy.
     fn end_second_copies(&mut self, node: NodeId) {
         let (cluster, state) = (self.cluster, self.status.node(node));
-        let Some(reported) = cluster.node(node).attributes.get(SECOND_COPIES_ATTRIBUTE) else { return };
         if !state.online || state.unclean || state.maintenance {
             return;
         }
-        for id in reported.split(' ').filter_map(|name| cluster.resource_named(name)) {
+        for id in cluster.second_copies_on(node) {
             let stop = self.resolver().resolve_operation(id, Some(node), &Task::Stop, 0, false);
             let Some(timeout) = stop.meta.get(MetaKey::Timeout.name()) else { continue };
             let state = self.status.resource(id);
