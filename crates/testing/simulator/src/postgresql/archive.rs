@@ -26,6 +26,12 @@ pub(super) struct Owed {
     wal: Wal,
 }
 
+impl Owed {
+    pub fn diverges_from(&self, own: &Wal) -> bool {
+        !self.wal.starts_with(own) && !own.starts_with(&self.wal)
+    }
+}
+
 impl Archive {
     pub fn new(backup: Folder) -> Archive {
         Archive { histories: [(1, backup.wal.clone())].into(), restored: BTreeSet::new(), backup }
@@ -107,18 +113,16 @@ impl World {
         Some(())
     }
 
-    /// The newest history is owed, unless a restore has begun it, or the member is known to have another.
+    /// The newest history is owed, unless a restore has begun it that the member has missed, or the member is known to have another.
     pub(super) fn owed(&self, id: Id) -> Option<Owed> {
         let (archive, node) = (self.archive.as_ref()?, self.node(id));
         let (&last_timeline, newest) = archive.histories.last_key_value()?;
-        let is_restored = archive.restored.iter().any(|&it| newest.has_timeline(it));
+        let own = node.wal()?;
+        let is_restored = archive.restored.iter().any(|&it| newest.has_timeline(it) && !own.has_timeline(it));
         let is_owed =
             !is_restored && last_timeline > node.end().timeline && node.era() >= Some(node.announced);
-        let wal = if is_owed || !is_restored && newest.starts_with(node.wal()?) {
-            newest.clone()
-        } else {
-            Wal::default()
-        };
+        let wal =
+            if is_owed || !is_restored && newest.starts_with(own) { newest.clone() } else { Wal::default() };
         Some(Owed { last_timeline, wal })
     }
 

@@ -85,6 +85,11 @@ impl Ledger {
         (self.reigns.len() - 1) as ReignId
     }
 
+    /// The commits of a primary that was promoted by hand are not recorded.
+    pub(super) fn counts(&self, id: ReignId) -> bool {
+        self.reigns[usize::from(id)].era.is_some()
+    }
+
     pub(super) fn acknowledge(&mut self, primary: &NodeName, id: ReignId, lsn: Lsn, is_on_majority: bool) {
         let reign = &mut self.reigns[usize::from(id)];
         if reign.era.is_none() || reign.acknowledged >= Some(lsn) {

@@ -31,6 +31,7 @@ impl Run {
         };
         let is_pair = world.wanted.len() == 2;
         if world.clock.is_none()
+            || world.node(primary).writer().is_some_and(|it| !world.ledger.counts(it.reign))
             || is_pair && world.needs_second_copy
             || world.nodes().any(|it| it.sickness.is_some())
         {

@@ -73,7 +73,7 @@ impl Run {
     fn settle(&mut self, rng: &mut Rng) -> bool {
         let is_healthy = |id: &Id| self.world.has_vote(*id) && !self.world.node(*id).is_being_repaired();
         let mut healthy: BTreeSet<Id> = self.world.ids().filter(is_healthy).collect();
-        let (mut reign, mut age, mut idle) = (None, 0, 0);
+        let (mut reign, mut age, mut idle, mut calm) = (None, 0, 0, 0);
         for _ in 0..ROUNDS_MAX {
             let now = self.world.promoted().map(|id| (id, self.world.node(id).writer().is_some()));
             (reign, age) = (now, if now == reign { age + 1 } else { 0 });
@@ -87,7 +87,10 @@ impl Run {
             }
             let is_active = self.round(age > PATIENCE, rng);
             idle = if is_active { 0 } else { idle + 1 };
-            if !is_active && self.world.is_whole() {
+            // With a clock, the workers' own timers can keep every round active.
+            let rests = self.world.is_whole() && self.world.nodes().all(|node| node.worker.step.is_none());
+            calm = if rests { calm + 1 } else { 0 };
+            if !is_active && self.world.is_whole() || calm > PATIENCE {
                 return true;
             }
             if idle > PATIENCE + 1 {
@@ -192,22 +195,26 @@ impl World {
     /// Whether neither streaming nor a rewind can bring this member to a present primary (rule D9).
     fn has_reason_to_copy(&self, id: Id) -> bool {
         let node = self.node(id);
-        self.nodes().any(|primary| {
-            let (Some(writer), Some(theirs), Some(own)) =
-                (primary.writer(), &primary.disk.folder, node.wal())
-            else {
-                return false;
-            };
-            let is_confirmed = primary
-                .report
-                .as_ref()
-                .and_then(|it| it.primary())
-                .is_some_and(|it| it.stage == Stage::Confirmed);
-            node.era() != primary.era()
-                || match theirs.wal.starts_with(own) {
-                    true => own.end().lsn < theirs.oldest,
-                    false => !self.can_rewind || writer.is_overdue && !is_confirmed,
-                }
-        })
+        // A forced promotion replaces a member that has diverged from the archive (rule D22).
+        let has_diverged =
+            node.consent.is_some() && node.wal().is_some_and(|own| node.owed.diverges_from(own));
+        has_diverged
+            || self.nodes().any(|primary| {
+                let (Some(writer), Some(theirs), Some(own)) =
+                    (primary.writer(), &primary.disk.folder, node.wal())
+                else {
+                    return false;
+                };
+                let is_confirmed = primary
+                    .report
+                    .as_ref()
+                    .and_then(|it| it.primary())
+                    .is_some_and(|it| it.stage == Stage::Confirmed);
+                node.era() != primary.era()
+                    || match theirs.wal.starts_with(own) {
+                        true => own.end().lsn < theirs.oldest,
+                        false => !self.can_rewind || writer.is_overdue && !is_confirmed,
+                    }
+            })
     }
 }
