@@ -6,6 +6,7 @@
 //! owner for a while. So every call is retried until systemd replies, and no wait depends on a signal alone.
 
 use super::KINDS;
+use super::permits::triggered;
 use super::single_run::{Request, SingleRun};
 use crate::Verdict;
 use futures_core::Stream;
@@ -196,14 +197,18 @@ impl Bus {
     /// Whether a unit's job can begin only after the cluster's own stop, which waits for it. At a shutdown, that holds for every socket,
     /// timer, path and local mount, since their targets precede the cluster's unit (systemd.special(7)). A further request that ignores
     /// the order is merged into the job (`job_merge_into_installed` in `src/core/job.c`).
-    async fn waits_for_cluster(&self, id: &str) -> Result<bool> {
+    ///
+    /// A trigger also waits for the stop of what it has `triggered` (systemd.timer(5), "Implicit Dependencies"), which can take any time.
+    async fn is_held_up(&self, id: &str, triggered: &[String]) -> Result<bool> {
         let (running, waiting): (Vec<_>, Vec<_>) =
             self.jobs().await?.into_iter().partition(|job| job.3 == "running");
-        Ok(waiting.iter().any(|(_, unit, ..)| unit == id)
-            && !running.is_empty()
+        let waits_for_cluster = !running.is_empty()
             && running.iter().all(|(_, unit, kind, ..)| {
                 kind == "stop" && super::drop_in::CLUSTER_UNITS.contains(&unit.as_str())
-            }))
+            });
+        let waits_for_job =
+            running.iter().any(|(_, unit, kind, ..)| kind == "stop" && triggered.contains(unit));
+        Ok(waiting.iter().any(|(_, unit, ..)| unit == id) && (waits_for_cluster || waits_for_job))
     }
 
     /// Returns each job's ID, unit, type, state and object paths.
@@ -276,7 +281,7 @@ impl Unit {
         let polled = async {
             sleep(POLL_INTERVAL).await;
             while self.has_job().await? {
-                if action == "stop" && self.bus.waits_for_cluster(id).await? {
+                if action == "stop" && self.bus.is_held_up(id, &triggered(self).await?).await? {
                     let hurry = |bus| async move {
                         manager(&bus).await?.call(method, &(&self.name, "ignore-dependencies")).await
                     };

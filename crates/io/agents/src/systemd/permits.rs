@@ -16,7 +16,7 @@ fn is_trigger(unit: &Unit) -> bool {
 
 /// The services that a timer, socket or path unit starts. With `Accept=yes`, a socket lists one for each connection
 /// (`service_set_socket_fd` in systemd's `src/core/service.c`).
-async fn triggered(unit: &Unit) -> zbus::Result<Vec<String>> {
+pub(super) async fn triggered(unit: &Unit) -> zbus::Result<Vec<String>> {
     let mut names = if is_trigger(unit) { unit.list("Triggers").await? } else { Vec::new() };
     names.retain(|name| name.ends_with(".service"));
     Ok(names)
