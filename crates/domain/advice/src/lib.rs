@@ -37,6 +37,7 @@
 
 mod agent_attributes;
 mod blocked;
+pub mod dlm;
 pub mod drill;
 pub mod edit;
 pub mod explain;

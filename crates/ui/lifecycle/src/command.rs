@@ -29,8 +29,8 @@ const INVITATION_BYTES_MAX: u64 = 16 << 10;
 /// node by its watchdog and its fence device, one at a time, and then runs the drill.
 ///
 /// 'add NODE' and 'replace NODE' bring a machine into the running cluster, and prove it. 'remove NODE' takes one out.
-/// 'address NODE=ADDRESS...' changes addresses, and 'add-link NODE=ADDRESS...' gives Corosync another network. 'copy FILE...'
-/// copies files from this machine to all nodes.
+/// 'address NODE=ADDRESS...' changes addresses, and 'add-link NODE=ADDRESS...' gives Corosync another network. 'copy PATH...'
+/// copies files and folders from this machine to all nodes.
 ///
 /// A new node is written NODE, or NODE=ADDRESS,... with an address for each link. The nodes are reached by ssh under their
 /// names, as root or as a user who may use sudo without a password. Each subcommand shows its plan, and asks. If it is
@@ -111,12 +111,11 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         options.subcommand.ok_or_else(|| Failure::usage("expected a subcommand, such as create"))?;
     options.check_applicable(subcommand)?;
     let mut fleet = Fleet::default();
-    let plan = match subcommand {
-        Subcommand::Create => plan_creation(options, &mut fleet)?,
+    let (plan, is_partial) = match subcommand {
+        Subcommand::Create => (plan_creation(options, &mut fleet)?, false),
         Subcommand::Copy => plan_copy(options, &mut fleet)?,
-        _ => plan_change(subcommand, options, &mut fleet)?,
+        _ => (plan_change(subcommand, options, &mut fleet)?, false),
     };
-    let is_partial = subcommand == Subcommand::Copy && !plan.warnings.is_empty();
     let code = course::run(plan, &mut fleet, options.consent, out)?;
     if is_partial {
         Err(Failure::new(ExitCode::ERROR, "not all nodes were reached: repeat this when they are back"))
@@ -226,23 +225,22 @@ fn plan_change(subcommand: Subcommand, options: &Options, fleet: &mut Fleet) -> 
     Ok(plan.unwrap_or_else(Plan::refused))
 }
 
-fn plan_copy(options: &Options, fleet: &mut Fleet) -> Result<Plan, Failure> {
-    let bundles = options.words.iter().map(|word| bundle(Path::new(word))).collect::<Result<Vec<_>, _>>();
-    let bundles = bundles.map_err(|text| Failure::new(ExitCode::NOINPUT, text))?;
+/// Also returns whether a node is left out.
+fn plan_copy(options: &Options, fleet: &mut Fleet) -> Result<(Plan, bool), Failure> {
+    let trees = options.words.iter().map(|word| tree(Path::new(word))).collect::<Result<Vec<_>, _>>();
+    let bundles = trees.map_err(|text| Failure::new(ExitCode::NOINPUT, text))?.concat();
     if bundles.is_empty() {
-        return Err(Failure::usage("expected FILE..."));
+        return Err(Failure::usage("expected the files or folders to copy"));
     }
     let survey: Survey = fleet.survey_cluster(options.via.as_ref(), &[])?;
     let request = Request::Stamps(bundles.iter().filter_map(|it| Some(it.last()?.path.clone())).collect());
     let stamps = survey.machines.iter().map(|it| Ok((it.name.clone(), fleet.ask(&it.name, &request)?)));
-    Ok(copy::plan(&bundles, &stamps.collect::<Result<BTreeMap<_, _>, Failure>>()?, &survey))
+    let plan = copy::plan(&bundles, &stamps.collect::<Result<BTreeMap<_, _>, Failure>>()?, &survey);
+    Ok((plan, !survey.unreachable.is_empty()))
 }
 
-fn bundle(path: &Path) -> Result<Vec<File>, String> {
-    let absolute =
-        std::path::absolute(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-    if absolute.is_dir() {
-        return Err(format!("{} is a folder: name its files", path.display()));
-    }
-    files::with_folders(&absolute)
+fn tree(path: &Path) -> Result<Vec<Vec<File>>, String> {
+    files::tree(
+        &std::path::absolute(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?,
+    )
 }

@@ -120,6 +120,8 @@ pub struct Agent {
     pub access_file: Option<FileIn>,
     /// The parameter that names the file without which the agent takes a running guest for stopped.
     pub definition_file: Option<&'static str>,
+    /// Whether it runs `dlm_controld`, the daemon of the kernel's distributed lock manager.
+    pub runs_dlm: bool,
 }
 
 /// Returns the folder in which pg_createcluster(1) keeps the configuration for a data folder.

@@ -17,6 +17,7 @@ pub const OTHER: Agent = Agent {
     numbers_addresses: false,
     access_file: None,
     definition_file: None,
+    runs_dlm: false,
 };
 
 /// The default of the PostgreSQL agents' parameter `pgdata`.
@@ -122,6 +123,7 @@ pub const ALL: &[Agent] = &[
         ..publishing("ifspeed", Publishes::Link { prefix: "ifspeed", parameter: None })
     },
     Agent { provider: "pacemaker", ..publishing("attribute", Publishes::Presence { prefix: "opa-" }) },
+    Agent { provider: "pacemaker", runs_dlm: true, ..agent("controld") },
 ];
 
 /// The configuration files of programs, agents and units that are not named after them.

@@ -28,6 +28,7 @@ pub fn all(nodes: &[NodeName], hosts: &[String], paths: &[String]) -> Result<Fac
     let (host, live) = (Host::new(Path::new("/")), live(nodes));
     let running = host.sbd_files().running();
     let has_sbd = running.is_some() || units::is_sbd_enabled();
+    let sbd = files::read_text(files::sbd_file(), FILE_BYTES_MAX)?;
     Ok(Facts {
         host_name: compat::host_name(),
         machine: compat::machine_digest(),
@@ -49,10 +50,9 @@ pub fn all(nodes: &[NodeName], hosts: &[String], paths: &[String]) -> Result<Fac
         starts_at_boot: units::is_enabled("pacemaker"),
         is_remote_node: units::is_enabled(REMOTE_UNIT)
             || programs::succeeds(&["systemctl", "is-active", REMOTE_UNIT]),
-        sbd: has_sbd
-            .then(|| files::read_text(files::sbd_file(), FILE_BYTES_MAX))
-            .transpose()?
-            .map(Option::unwrap_or_default),
+        sbd: has_sbd.then(|| sbd.clone().unwrap_or_default()),
+        unused_sbd: sbd.filter(|_| !has_sbd),
+        runs_dlm_unit: programs::succeeds(&["systemctl", "is-active", "dlm"]),
         runs_own_sbd: matches!(running, Some(RunningSbd::Systole(_))),
         conf,
         live,

@@ -8,8 +8,8 @@ use corosync_conf::{Conf, FILE};
 use nix::unistd::{Gid, Group, Uid, User};
 use std::fs::{self, Permissions};
 use std::io::{self, ErrorKind, Read as _, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as _};
-use std::path::Path;
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as _, symlink};
+use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 
 pub const REMOTE_KEY: &str = "/etc/pacemaker/authkey";
@@ -30,6 +30,9 @@ const SHARED: [&str; 9] = [
 ];
 /// The secrets have a folder for each resource.
 const DEPTH_MAX: usize = 3;
+/// The limits of a folder that is copied. Its files are in memory once for each node.
+const TREE_ENTRIES_MAX: usize = 2000;
+const TREE_BYTES_MAX: usize = 32 << 20;
 
 /// Returns `None` if there is no such file.
 pub fn read(path: &str, limit: u64) -> Result<Option<Vec<u8>>, String> {
@@ -64,6 +67,7 @@ fn describe(path: &Path) -> Result<File, String> {
         mode: about.mode() & 0o7777,
         owner: user_name(about.uid()),
         group: group_name(about.gid()),
+        link: None,
         attributes: attributes::read(path).map_err(unreadable)?,
         content: if about.is_dir() { None } else { Some(read(text, FILE_BYTES_MAX)?.unwrap_or_default()) },
     })
@@ -74,8 +78,63 @@ pub fn with_folders(path: &Path) -> Result<Vec<File>, String> {
     Vec::from_iter(path.ancestors()).into_iter().rev().skip(1).map(describe).collect()
 }
 
+/// Returns `None` unless the path is a symbolic link.
+fn describe_link(path: &Path) -> Result<Option<File>, String> {
+    let Some(about) = fs::symlink_metadata(path).ok().filter(fs::Metadata::is_symlink) else {
+        return Ok(None);
+    };
+    let target = fs::read_link(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    let (path, target) = path
+        .to_str()
+        .zip(target.to_str())
+        .ok_or_else(|| format!("{} or its target is not named in UTF-8", path.display()))?;
+    let link = File::of_root(path, &group_name(about.gid()), 0o777, None);
+    Ok(Some(File { owner: user_name(about.uid()), link: Some(target.to_owned()), ..link }))
+}
+
+/// Returns a file, or a folder and all that it holds. Each comes after the folders that lead to it. Only `path` itself is followed
+/// if it is a link.
+pub fn tree(path: &Path) -> Result<Vec<Vec<File>>, String> {
+    let (mut bundles, mut bytes) = (vec![with_folders(path)?], 0);
+    let mut next = 0;
+    while let Some(bundle) = bundles.get(next).cloned() {
+        next += 1;
+        let Some(folder) = bundle.last().filter(|last| last.is_folder()) else { continue };
+        for entry in entries(Path::new(&folder.path))? {
+            let file = describe_link(&entry)?.map_or_else(|| describe(&entry), Ok)?;
+            bytes += file.content.as_ref().map_or(0, Vec::len);
+            bundles.push([bundle.clone(), vec![file]].concat());
+            if bundles.len() > TREE_ENTRIES_MAX || bytes > TREE_BYTES_MAX {
+                return Err(format!(
+                    "{} holds more than {TREE_ENTRIES_MAX} files or {} MiB: use rsync for data",
+                    path.display(),
+                    TREE_BYTES_MAX >> 20
+                ));
+            }
+        }
+    }
+    Ok(bundles)
+}
+
+fn entries(folder: &Path) -> Result<Vec<PathBuf>, String> {
+    let listed = fs::read_dir(folder).and_then(|all| all.map(|entry| Ok(entry?.path())).collect());
+    let mut paths: Vec<PathBuf> =
+        listed.map_err(|error| format!("cannot read {}: {error}", folder.display()))?;
+    paths.sort();
+    Ok(paths)
+}
+
 pub fn stamp(path: &str) -> Result<Option<Stamp>, String> {
-    Path::new(path).exists().then(|| Ok(describe(Path::new(path))?.stamp())).transpose()
+    let (path, link) = (Path::new(path), describe_link(Path::new(path))?);
+    let file = match link {
+        // Its target may be missing, or be no file to read.
+        Some(link) => {
+            describe(path).map_or_else(|_| link.clone(), |file| File { link: link.link.clone(), ..file })
+        }
+        None if path.exists() => describe(path)?,
+        None => return Ok(None),
+    };
+    Ok(Some(file.stamp()))
 }
 
 pub fn shared() -> Result<Vec<File>, String> {
@@ -98,9 +157,7 @@ fn add_contents(path: &Path, depth: usize, files: &mut Vec<File>) -> Result<(), 
         ));
     }
     if depth > 0 && path.is_dir() {
-        let unreadable = |error| format!("cannot read {}: {error}", path.display());
-        for entry in fs::read_dir(path).map_err(unreadable)? {
-            let path = entry.map_err(unreadable)?.path();
+        for path in entries(path)? {
             files.push(describe(&path)?);
             add_contents(&path, depth - 1, files)?;
         }
@@ -110,10 +167,11 @@ fn add_contents(path: &Path, depth: usize, files: &mut Vec<File>) -> Result<(), 
 
 pub fn write(file: &File) -> Result<(), String> {
     let path = Path::new(&file.path);
-    let written = match &file.content {
-        None if path.is_dir() => Ok(()),
-        None => create_folder(file),
-        Some(content) => beside(file, content).and_then(|copy| replace(copy, path)),
+    let written = match (&file.content, &file.link) {
+        (Some(content), _) => beside(file, content).and_then(|copy| replace(copy, path)),
+        (None, Some(target)) => create_link(file, target),
+        (None, None) if path.is_dir() => Ok(()),
+        (None, None) => create_folder(file),
     };
     written.map_err(|error| format!("cannot write {}: {error}", file.path))
 }
@@ -135,6 +193,15 @@ fn create_folder(folder: &File) -> io::Result<()> {
     // The next run would leave an unfinished folder as it is.
     let finished = fs::File::open(&folder.path).and_then(|new| set_access(&new, folder));
     finished.or_else(|error| fs::remove_dir(&folder.path).and(Err(error)))
+}
+
+/// Takes the place of a file or another link, but not of a folder.
+fn create_link(link: &File, target: &str) -> io::Result<()> {
+    let ((user, group), folder) = (owner_ids(link)?, folder_of(Path::new(&link.path)));
+    let new = tempfile::Builder::new().prefix(".systole-").make_in(folder, |path| symlink(target, path))?;
+    std::os::unix::fs::lchown(new.path(), Some(user), Some(group))?;
+    new.persist(&link.path).map_err(|error| error.error)?;
+    fs::File::open(folder)?.sync_all()
 }
 
 fn beside(file: &File, content: &[u8]) -> io::Result<NamedTempFile> {
@@ -160,12 +227,15 @@ fn folder_of(path: &Path) -> &Path {
 /// A change of the owner clears the set-user-ID bit and the capabilities, so it comes first. The mode comes last: without the ACL, it
 /// would give that one's mask to the group.
 fn set_access(new: &fs::File, file: &File) -> io::Result<()> {
-    let (user, group) = user_id(&file.owner).zip(group_id(&file.group)).ok_or_else(|| {
-        io::Error::other(format!("its owner {}:{} is unknown here", file.owner, file.group))
-    })?;
+    let (user, group) = owner_ids(file)?;
     std::os::unix::fs::fchown(new, Some(user), Some(group))?;
     attributes::write(new, &file.attributes)?;
     new.set_permissions(Permissions::from_mode(file.mode))
+}
+
+fn owner_ids(file: &File) -> io::Result<(u32, u32)> {
+    let ids = user_id(&file.owner).zip(group_id(&file.group));
+    ids.ok_or_else(|| io::Error::other(format!("its owner {}:{} is unknown here", file.owner, file.group)))
 }
 
 /// Returns the number if it has no name, as does [`group_name`].
@@ -206,6 +276,29 @@ mod tests {
                 (bundle.clone(), 1)
             );
         }
+    }
+
+    #[test]
+    fn a_folder_keeps_its_files_links_and_empty_folders() {
+        let root = tempfile::tempdir().unwrap();
+        let folder = root.path().join("nginx");
+        ["enabled", "empty"].iter().for_each(|name| fs::create_dir_all(folder.join(name)).unwrap());
+        fs::write(folder.join("site"), "listen").unwrap();
+        for (name, target) in [("site", "../site"), ("loop", ".."), ("dangling", "/no/such")] {
+            symlink(target, folder.join("enabled").join(name)).unwrap();
+        }
+        let bundles = tree(&folder).unwrap();
+        assert_eq!(bundles.len(), 7);
+        fs::remove_dir_all(&folder).unwrap();
+        for _ in 0..2 {
+            bundles.iter().flatten().try_for_each(write).unwrap();
+            assert_eq!(tree(&folder).unwrap(), bundles);
+        }
+        for file in bundles.iter().filter_map(|bundle| bundle.last()) {
+            assert!(stamp(&file.path).unwrap().unwrap().is_of(file), "{file:?}");
+        }
+        (0..TREE_ENTRIES_MAX).for_each(|number| fs::write(folder.join(number.to_string()), "").unwrap());
+        assert!(tree(&folder).is_err_and(|text| text.contains("more than 2000 files")));
     }
 
     const ACCESS: &str = "system.posix_acl_access";

@@ -134,7 +134,7 @@ impl Agent {
             }
             Request::Write(all) => reply(all.iter().try_for_each(files::write)),
             Request::Install { files, sbd, conf } => reply(units::install(&files, sbd.as_deref(), &conf)),
-            Request::Retire => reply(units::retire()),
+            Request::Retire => reply(units::retire().map(drop)),
             Request::Configure(conf) => reply(files::write_conf(&conf)),
             Request::Reload => reply(units::reload()),
             Request::StartCorosync { has_quorum_device } => reply(units::start_corosync(has_quorum_device)),

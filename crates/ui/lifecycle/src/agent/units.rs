@@ -5,7 +5,7 @@ use super::Fault;
 use super::files::{self, DEVICE_CERTIFICATES, SECRETS};
 use super::programs::{run, succeeds};
 use crate::decide::plan::RELOAD_HINT;
-use crate::decide::request::{FILE_BYTES_MAX, File};
+use crate::decide::request::{FILE_BYTES_MAX, FORMER, File};
 use corosync_conf::{FILE, KEY_FILE};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,6 @@ const SBD_UNITS: [&str; 2] = ["systole-sbd", "sbd"];
 /// Makes the distribution's unit run Systole's SBD. pcs and crmsh can enable only that unit.
 const DROP_IN: &str = "/usr/lib/systemd/system/systole-sbd.conf";
 const DROP_IN_FOLDER: &str = "/etc/systemd/system/sbd.service.d";
-const FORMER: &str = "/var/lib/systole/former";
 /// The folders of the package whose contents belong to one cluster.
 const STATE_FOLDERS: [&str; 2] = ["/var/lib/pacemaker/cib", "/var/lib/pacemaker/history"];
 
@@ -101,9 +100,13 @@ pub fn restart_without_sbd() -> Result<(), Fault> {
 }
 
 pub fn install(shared: &[File], sbd: Option<&str>, conf: &str) -> Result<(), Fault> {
-    retire()?;
+    let former = retire()?;
     shared.iter().try_for_each(files::write)?;
     if let Some(settings) = sbd {
+        // The file stays until it is replaced, since it names the machine's watchdog for a repeated run.
+        if Path::new(files::sbd_file()).exists() {
+            put_aside(&["cp", "-p"], Path::new(files::sbd_file()), &former)?;
+        }
         files::write(&File::of_root(files::sbd_file(), "root", 0o644, Some(settings.into())))?;
         enable_sbd()?;
     }
@@ -123,8 +126,8 @@ fn enable_sbd() -> Result<(), Fault> {
     systemctl(&["enable", "sbd"])
 }
 
-/// Moves what ties the machine to a cluster into a new folder. Nothing is deleted.
-pub fn retire() -> Result<(), Fault> {
+/// Moves what ties the machine to a cluster into a new folder, and returns that. Nothing is deleted.
+pub fn retire() -> Result<PathBuf, Fault> {
     stop_corosync()?;
     disable(&SBD_UNITS)?;
     let whole = [FILE, KEY_FILE, files::REMOTE_KEY, SECRETS, DEVICE_CERTIFICATES].map(PathBuf::from);
@@ -136,14 +139,19 @@ pub fn retire() -> Result<(), Fault> {
         .chain(contents.map(|it| it.path()));
     let folder = Path::new(FORMER).join(crate::fleet::now_ms().to_string());
     for path in Vec::from_iter(paths.filter(|path| path.exists())) {
-        let target = folder
-            .join(path.parent().and_then(|parent| parent.strip_prefix("/").ok()).unwrap_or(Path::new("")));
-        // Other programs use the folder above ours.
-        let made = std::fs::create_dir_all(FORMER)
-            .and_then(|()| std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&target));
-        made.map_err(|error| format!("cannot create {}: {error}", target.display()))?;
         // The folders may be on different file systems.
-        run(&["mv", "--", &path.to_string_lossy(), &target.to_string_lossy()])?;
+        put_aside(&["mv"], &path, &folder)?;
     }
-    Ok(())
+    Ok(folder)
+}
+
+/// Has a program move or copy a file to the same path below a folder.
+fn put_aside(program: &[&str], path: &Path, folder: &Path) -> Result<(), Fault> {
+    let target =
+        folder.join(path.parent().and_then(|parent| parent.strip_prefix("/").ok()).unwrap_or(Path::new("")));
+    // Other programs use the folder above ours.
+    let made = std::fs::create_dir_all(FORMER)
+        .and_then(|()| std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&target));
+    made.map_err(|error| format!("cannot create {}: {error}", target.display()))?;
+    run(&[program, &["--", &path.to_string_lossy(), &target.to_string_lossy()]].concat()).map(drop)
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The plan of `copy`.
 
-use super::facts::Survey;
+use super::facts::{Machine, Survey};
 use super::plan::{Plan, Step};
 use super::request::{File, Request, Stamp};
 use super::sbd;
@@ -22,22 +22,21 @@ pub fn plan(bundles: &[Vec<File>], stamps: &BTreeMap<NodeName, Vec<Option<Stamp>
             {
                 *content = sbd::for_machine(&String::from_utf8_lossy(content), machine).into_bytes();
             }
-            if !present.as_ref().is_some_and(|stamp| stamp.is_of(file)) {
-                is_lossy |= present.is_some();
-                let title = format!(
-                    "{} {} on {name}",
-                    if present.is_some() { "replace" } else { "create" },
-                    file.path
-                );
-                let guarded = bundle.iter().rfind(|it| it.attributes.are_needed());
-                if let Some(file) = guarded.filter(|_| drops_attributes(&machine.facts.version)) {
-                    plan.obstacles.push(format!(
-                        "{name} has Systole {}, which would drop the ACL or other attributes of {}: upgrade it first",
-                        machine.facts.version, file.path
+            match present {
+                Some(stamp) if stamp.is_of(file) => continue,
+                Some(_) if file.is_folder() => {
+                    plan.warnings.push(format!(
+                        "{} exists on {name} with another owner or other rights, which stay",
+                        file.path
                     ));
+                    continue;
                 }
-                plan.add(Step::new(title).ask([name], Request::Write(bundle)));
+                _ => is_lossy |= present.is_some(),
             }
+            let title =
+                format!("{} {} on {name}", if present.is_some() { "replace" } else { "create" }, file.path);
+            plan.obstacles.extend(check_release(machine, &bundle));
+            plan.add(Step::new(title).ask([name], Request::Write(bundle)));
         }
     }
     if is_lossy {
@@ -49,7 +48,18 @@ pub fn plan(bundles: &[Vec<File>], stamps: &BTreeMap<NodeName, Vec<Option<Stamp>
     plan
 }
 
-/// Releases before 0.5 ignore that part of a request, and would give an ACL's mask to the file's group.
-fn drops_attributes(version: &str) -> bool {
-    version.split('.').map_while(|number| number.parse::<u32>().ok()).lt([0, 5])
+/// Releases before 0.5 would give an ACL's mask to the file's group, and make a folder of a link.
+fn check_release(machine: &Machine, bundle: &[File]) -> Option<String> {
+    let file = bundle.iter().rfind(|it| it.attributes.are_needed() || it.link.is_some())?;
+    let harm = if file.link.is_some() {
+        "cannot create the link"
+    } else {
+        "would drop the ACL or other attributes of"
+    };
+    machine.is_before_0_5().then(|| {
+        format!(
+            "{} has Systole {}, which {harm} {}: upgrade it first",
+            machine.name, machine.facts.version, file.path
+        )
+    })
 }

@@ -69,6 +69,7 @@ pub fn plan(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
         }
         let (source, conf) = (complete.first().map(|it| it.name.clone()), design.conf.text().to_owned());
         let sbd = design.sbd.as_deref().map(|settings| sbd::for_machine(settings, machine));
+        plan.warnings.extend(sbd.as_deref().and_then(|settings| sbd::check_replaced(settings, machine)));
         install = install.then([&machine.name], Action::Install { source, sbd, conf });
     }
     plan.add(install);

@@ -38,8 +38,14 @@ pub struct Facts {
     pub is_remote_node: bool,
     /// The text of SBD's settings, if SBD runs or is enabled.
     pub sbd: Option<String>,
+    /// The same text, if SBD neither runs nor is enabled.
+    #[serde(default)]
+    pub unused_sbd: Option<String>,
     /// Whether the SBD that runs is Systole's.
     pub runs_own_sbd: bool,
+    /// Whether DLM's daemon runs as a unit, which the cluster need not know of.
+    #[serde(default)]
+    pub runs_dlm_unit: bool,
     pub live: Live,
 }
 
@@ -107,6 +113,11 @@ pub struct Machine {
 impl Machine {
     pub fn conf(&self) -> Option<Conf> {
         self.facts.conf.as_deref().map(Conf::new)
+    }
+
+    /// Such a release ignores the parts of a request that it does not know.
+    pub fn is_before_0_5(&self) -> bool {
+        self.facts.version.split('.').map_while(|number| number.parse::<u32>().ok()).lt([0, 5])
     }
 
     /// Returns its own address that an entry of the node list means.

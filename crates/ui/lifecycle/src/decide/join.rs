@@ -178,6 +178,7 @@ fn install(wish: &Wish, machine: &Machine, conf: &Conf, members: &Members<'_>, p
         ));
     }
     let sbd = source.facts.sbd.as_deref().map(|settings| sbd::for_machine(settings, machine));
+    plan.warnings.extend(sbd.as_deref().and_then(|settings| sbd::check_replaced(settings, machine)));
     let action = Action::Install { source: Some(source.name.clone()), sbd, conf: conf.text().to_owned() };
     let step = Step::new(format!("copy the keys, secrets and settings of {} to {name}", source.name));
     plan.add(step.stop(slice::from_ref(name)).then([name], action));

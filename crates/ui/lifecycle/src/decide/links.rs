@@ -40,6 +40,9 @@ pub fn add_link(specs: &[Spec], survey: &Survey) -> Result<Plan, Obstacles> {
     scene.check(&target, |conf| scene.named(conf).without_link(link), &mut plan);
     let (step, _) = members.configure(format!("add link {link}"), &target, &scene.stopped);
     plan.add(step.until(&members.names(), scene.connected(link)));
+    if !plan.steps.is_empty() {
+        plan.obstacles.extend(check_dlm(members));
+    }
     plan.risk = format!("this adds link {link} to Corosync on all nodes");
     Ok(plan)
 }
@@ -69,6 +72,7 @@ pub fn address(specs: &[Spec], link: u8, survey: &Survey) -> Result<Plan, Obstac
         plan.add(members.configure("update corosync.conf".to_owned(), &target, &scene.stopped).0);
         return Ok(plan);
     }
+    plan.obstacles.extend(check_dlm(members));
     let stages = [
         (format!("add link {SPARE} with the new addresses"), current.clone(), wanted.clone(), Some(SPARE)),
         (format!("delete link {link}"), Link::new(), wanted.clone(), None),
@@ -87,6 +91,19 @@ pub fn address(specs: &[Spec], link: u8, survey: &Survey) -> Result<Plan, Obstac
     }
     plan.afterwards.push("Update /etc/hosts or DNS, and the services that list the old addresses; then remove those from the machines.".to_owned());
     Ok(plan)
+}
+
+/// `dlm_controld` gives the kernel a node's addresses only when that node enters the membership (its `member.c`), and chooses its
+/// protocol by the number of links when it starts.
+fn check_dlm(members: &Members<'_>) -> Option<String> {
+    let fact = "DLM does not follow a change of Corosync's links";
+    match (&members.view.dlm, members.machines().iter().find(|it| it.facts.runs_dlm_unit)) {
+        (Some(id), _) => Some(format!("{fact}: first stop the resource {id}, and what needs it")),
+        (None, Some(machine)) => {
+            Some(format!("{fact}, and runs on {}: first stop dlm.service on all nodes", machine.name))
+        }
+        (None, None) => None,
+    }
 }
 
 impl<'s> Scene<'s> {

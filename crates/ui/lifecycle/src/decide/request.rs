@@ -9,6 +9,8 @@ use model::NodeName;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// The folder in which a machine keeps the files of its earlier clusters.
+pub const FORMER: &str = "/var/lib/systole/former";
 /// The largest file that is copied.
 pub const FILE_BYTES_MAX: u64 = 4 << 20;
 /// The most bytes of all files in one request.
@@ -99,15 +101,18 @@ pub struct Join {
     pub held: Option<NodeName>,
 }
 
-/// A file or folder. Its owners are names, since their numbers differ between machines.
+/// A file, folder or symbolic link. Its owners are names, since their numbers differ between machines.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub struct File {
     pub path: String,
     pub mode: u32,
     pub owner: String,
     pub group: String,
-    /// `None` for a folder, which is left alone if it exists.
+    /// `None` for a link, and for a folder, which is left alone if it exists.
     pub content: Option<Vec<u8>>,
+    /// The target of a symbolic link.
+    #[serde(default)]
+    pub link: Option<String>,
     #[serde(default)]
     pub attributes: Attributes,
 }
@@ -141,13 +146,32 @@ impl Attributes {
 impl File {
     pub fn of_root(path: &str, group: &str, mode: u32, content: Option<Vec<u8>>) -> File {
         let (owner, group) = ("root".to_owned(), group.to_owned());
-        File { path: path.to_owned(), mode, owner, group, content, attributes: Attributes::default() }
+        File {
+            path: path.to_owned(),
+            mode,
+            owner,
+            group,
+            content,
+            link: None,
+            attributes: Attributes::default(),
+        }
+    }
+
+    pub fn is_folder(&self) -> bool {
+        self.content.is_none() && self.link.is_none()
     }
 
     pub fn stamp(&self) -> Stamp {
         let digest = digest(self.content.as_deref().unwrap_or_default());
-        let attributes = self.attributes.clone();
-        Stamp { mode: self.mode, owner: self.owner.clone(), group: self.group.clone(), digest, attributes }
+        let (link, attributes) = (self.link.clone(), self.attributes.clone());
+        Stamp {
+            mode: self.mode,
+            owner: self.owner.clone(),
+            group: self.group.clone(),
+            digest,
+            link,
+            attributes,
+        }
     }
 }
 
@@ -164,6 +188,9 @@ pub struct Stamp {
     owner: String,
     group: String,
     digest: String,
+    /// If the path is a link, the other fields describe what it leads to.
+    #[serde(default)]
+    link: Option<String>,
     #[serde(default)]
     attributes: Attributes,
 }
@@ -171,7 +198,10 @@ pub struct Stamp {
 impl Stamp {
     /// The labels count only if both machines have SELinux.
     pub fn is_of(&self, file: &File) -> bool {
-        let mut other = file.stamp();
+        if file.link.is_some() {
+            return self.link == file.link;
+        }
+        let mut other = Stamp { link: self.link.clone(), ..file.stamp() };
         if self.attributes.label.is_none() || other.attributes.label.is_none() {
             other.attributes.label.clone_from(&self.attributes.label);
         }

@@ -2,11 +2,23 @@
 //! SBD's settings file, in the form that pcs writes (`create_sbd_config` in its `lib/sbd.py`).
 
 use super::facts::Machine;
+use super::request::FORMER;
 use model::NodeName;
 use model::settings::values;
 
 /// Debian's path, and that of the other distributions.
 pub const FILES: [&str; 2] = ["/etc/default/sbd", "/etc/sysconfig/sbd"];
+
+/// The values in the file that the distributions' package `sbd` installs, which nobody has chosen.
+const SHIPPED: [(&str, &str); 7] = [
+    ("SBD_DELAY_START", "no"),
+    ("SBD_MOVE_TO_ROOT_CGROUP", "auto"),
+    ("SBD_PACEMAKER", "yes"),
+    ("SBD_STARTMODE", "always"),
+    ("SBD_SYNC_RESOURCE_STARTUP", "yes"),
+    ("SBD_TIMEOUT_ACTION", "flush,reboot"),
+    ("SBD_WATCHDOG_TIMEOUT", "5"),
+];
 
 /// Returns the settings of a new cluster, which [`for_machine`] completes.
 pub fn diskless(watchdog_s: u32) -> String {
@@ -27,6 +39,25 @@ pub fn watchdog_s(settings: &str) -> u32 {
 pub fn for_machine(settings: &str, machine: &Machine) -> String {
     let named = with(settings, "SBD_OPTS", renamed(settings, &machine.name).as_deref());
     with(&named, "SBD_WATCHDOG_DEV", Some(&machine.facts.watchdog.device))
+}
+
+/// Returns a warning if new settings take the place of some that an administrator has made on the machine. They are not merged: an
+/// option such as `-d` or `-1` would give one node other disks or timeouts than its peers count on.
+pub fn check_replaced(settings: &str, machine: &Machine) -> Option<String> {
+    let (own, new) = (machine.facts.sbd.as_ref().or(machine.facts.unused_sbd.as_ref())?, values(settings));
+    let is_lost = |(name, value): &(String, String)| {
+        !value.is_empty()
+            && new.get(name) != Some(value)
+            && !SHIPPED.iter().any(|it| it.0 == name && it.1 == value)
+    };
+    let lost = values(own).into_iter().filter(is_lost).map(|(name, value)| format!("{name}=\"{value}\""));
+    let lost = Vec::from_iter(lost).join(", ");
+    (!lost.is_empty()).then(|| {
+        format!(
+            "on {}, the cluster's settings for SBD replace {lost}; the old file goes to {FORMER}",
+            machine.name
+        )
+    })
 }
 
 /// Returns `SBD_OPTS` with another node's name; `None` if it has none.

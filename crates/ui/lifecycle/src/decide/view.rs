@@ -41,6 +41,9 @@ pub struct View {
     #[serde(default)]
     pub has_pending_timeout: bool,
     pub has_witness: bool,
+    /// The ID of an active resource that runs DLM.
+    #[serde(default)]
+    pub dlm: Option<String>,
     pub nodes: BTreeMap<NodeName, Node>,
     /// The ways to fence each node, and each machine that was asked for.
     pub means: BTreeMap<NodeName, Means>,
@@ -113,6 +116,7 @@ impl View {
             waits_for_watchdogs: cluster.watchdog_timeout().is_some(),
             has_pending_timeout: cluster.options.node_pending_timeout_ms > 0,
             has_witness: !WITNESS.text(&cluster.options).trim().is_empty(),
+            dlm: advice::dlm::active_resource(&cluster).map(str::to_owned),
             nodes,
             means: plans.iter().map(|plan| ((&plan.target).into(), Means::of(plan))).collect(),
             references: strangers.iter().map(|name| (name.clone(), references(cib, name))).collect(),

@@ -5,7 +5,8 @@ use crate::agent::{AGENT, Fault, GREETING, PATH};
 use crate::decide::request::Request;
 use crate::wire::{self, HEARTBEAT_INTERVAL};
 use serde::de::DeserializeOwned;
-use std::io::{self, Read as _, Seek as _, Write as _};
+use std::io::{self, Write as _};
+use std::os::unix::fs::FileExt as _;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
@@ -15,7 +16,9 @@ use std::time::Duration;
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(300);
 /// The lines that a login script may print.
 const BANNER_LINES_MAX: usize = 1000;
+/// The reason for a failure is at the end of the error output, after the server's banner.
 const ERROR_BYTES_MAX: u64 = 4096;
+const ERROR_LINES_MAX: usize = 8;
 /// These notice a node that is gone. The user, the keys and the check of host keys are left to the user's configuration.
 const SSH_OPTIONS: [&str; 7] =
     ["-T", "-o", "ConnectTimeout=15", "-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=6"];
@@ -90,16 +93,22 @@ impl Session {
         }
     }
 
-    fn last_words(&mut self) -> String {
-        let mut bytes = Vec::new();
-        let read =
-            self.errors.rewind().and_then(|()| (&self.errors).take(ERROR_BYTES_MAX).read_to_end(&mut bytes));
-        let text = String::from_utf8_lossy(&bytes).replace('\r', "");
-        if read.is_ok() && !text.trim().is_empty() {
-            text.trim().to_owned()
-        } else {
-            "the connection was closed".to_owned()
+    fn last_words(&self) -> String {
+        let text = self.end_of_errors().unwrap_or_default();
+        let lines = Vec::from_iter(text.lines().map(str::trim).filter(|line| !line.is_empty()));
+        match lines.len().checked_sub(ERROR_LINES_MAX) {
+            _ if lines.is_empty() => "the connection was closed".to_owned(),
+            None | Some(0) => lines.join("\n"),
+            Some(skipped) => format!("...\n{}", lines[skipped..].join("\n")),
         }
+    }
+
+    /// Leaves the file's position alone, which ssh shares.
+    fn end_of_errors(&self) -> io::Result<String> {
+        let mut bytes = [0; ERROR_BYTES_MAX as usize];
+        let start = self.errors.metadata()?.len().saturating_sub(ERROR_BYTES_MAX);
+        let length = self.errors.read_at(&mut bytes, start)?;
+        Ok(String::from_utf8_lossy(&bytes[..length]).into_owned())
     }
 
     /// Ends the session at once. An agent behind ssh still finishes its request.
@@ -146,6 +155,15 @@ mod tests {
         session.send(&Request::Clock).unwrap();
         assert_eq!(session.receive::<i64>(LOGIN_TIMEOUT).unwrap().unwrap(), 7);
         assert_eq!(session.receive::<i64>(LOGIN_TIMEOUT).unwrap_err(), "gone");
+    }
+
+    #[test]
+    fn a_long_banner_does_not_hide_the_reason() {
+        let script =
+            "seq -f 'Authorized use only, paragraph %g' 500 >&2; echo 'sudo: a password is required' >&2";
+        let text = session(script).err().unwrap();
+        assert!(text.ends_with("paragraph 500\nsudo: a password is required"), "{text}");
+        assert_eq!(text.lines().count(), ERROR_LINES_MAX + 1);
     }
 
     #[test]

@@ -223,3 +223,40 @@ fn a_witness_is_no_cure_for_the_distributions_sbd() {
     });
     assert_has(&plan.obstacles, "use systole-sbd.service");
 }
+
+#[test]
+fn settings_of_sbd_are_not_replaced_silently() {
+    let plan = creation_with(|it| it.unused_sbd = Some("SBD_OPTS=\"-v -T\"\nSBD_STARTMODE=always\n".into()));
+    assert_has(&plan.warnings, "on n2, the cluster's settings for SBD replace SBD_OPTS=\"-v -T\";");
+    let shipped = creation_with(|it| {
+        it.unused_sbd =
+            Some("SBD_OPTS=\nSBD_TIMEOUT_ACTION=flush,reboot\nSBD_WATCHDOG_DEV=/dev/watchdog\n".into())
+    });
+    assert_eq!(shipped.warnings, [""; 0]);
+    let mut world = three();
+    world.host("n4").facts.unused_sbd = Some("SBD_DELAY_START=90\n".into());
+    assert_has(&world.plan(&|survey| join::add(&joining("n4"), survey)).warnings, "SBD_DELAY_START=\"90\"");
+}
+
+#[test]
+fn links_do_not_change_while_dlm_runs() {
+    let (mut by_resource, mut by_unit) = (three(), three());
+    by_resource.cib.dlm = Some("locks".into());
+    by_unit.host("n3").facts.runs_dlm_unit = true;
+    for (world, remedy) in [(by_resource, "stop the resource locks"), (by_unit, "stop dlm.service")] {
+        let address = |text| world.plan(&|survey| links::address(&specs(text), 0, survey)).obstacles;
+        assert_has(&address("n2=10.0.1.2"), remedy);
+        assert_eq!(address("n2=10.0.0.2"), [""; 0], "nothing would change");
+        let all = specs("n1=10.0.1.1 n2=10.0.1.2 n3=10.0.1.3");
+        assert_has(&world.plan(&|survey| links::add_link(&all, survey)).obstacles, remedy);
+    }
+}
+
+#[test]
+fn a_copy_leaves_an_existing_folder_its_rights_and_says_so() {
+    let folder = |mode| File::of_root("/etc/keys", "root", mode, None);
+    let stamps = [("n2".into(), vec![Some(folder(0o755).stamp())]), ("n3".into(), vec![None])].into();
+    let plan = copy::plan(&[vec![folder(0o700)]], &stamps, &three().survey());
+    assert_has(&plan.warnings, "/etc/keys exists on n2 with another owner or other rights");
+    assert_eq!(Vec::from_iter(plan.steps.iter().map(|step| &*step.title)), ["create /etc/keys on n3"]);
+}

@@ -63,6 +63,7 @@ pub fn new_host(number: u8) -> Host {
     };
     let facts = Facts {
         host_name: format!("n{number}"),
+        version: "0.5.0".into(),
         corosync_version: Some("3.1.7".into()),
         addresses: [[127, 0, 0, 1].into(), [10, 0, 0, number].into(), [10, 0, 1, number].into()].into(),
         resolved: (1..=4).map(resolved).collect(),
