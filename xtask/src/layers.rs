@@ -108,7 +108,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("top", "advice model status watch xml"),
     (
         "lifecycle",
-        "advisor operations agents ipc advice cib-client cluster compat corosync-conf diagnostics model output runtime scheduler xml",
+        "agents ipc advice cib-client cluster compat corosync-conf diagnostics merge messages model output runtime \
+         scheduler xml",
     ),
     (
         "tune",

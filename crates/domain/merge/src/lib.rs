@@ -30,7 +30,7 @@ mod tree;
 #[cfg(test)]
 mod tests;
 
-pub use managed::{HOLD_PREFIX, is_hold, without_managed};
+pub use managed::{HOLD_PREFIX, PAUSE_PREFIX, is_hold, is_pause, without_managed};
 pub use tree::is_same;
 
 use secrets::SecretNames;

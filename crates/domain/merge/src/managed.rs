@@ -7,6 +7,9 @@ use xml::Element;
 /// The start of the ID of a hold: a setting that lasts only as long as a restart, move or drain.
 pub const HOLD_PREFIX: &str = "systole-hold-";
 
+/// The start of the ID of the `stop-all-resources` that `systole cluster` sets, and deletes again.
+pub const PAUSE_PREFIX: &str = "systole-pause-";
+
 /// Cluster options that the DC or a clean-up writes (Pacemaker Explained, "Cluster Options"), and those of `systole disarm` and
 /// `systole witness`. An older file must not take the witness away, without which a diskless SBD resets the survivor of a loss.
 const MANAGED_OPTIONS: [&str; 9] = [
@@ -25,6 +28,10 @@ pub fn is_hold(element: &Element) -> bool {
     element.id().is_some_and(|id| id.starts_with(HOLD_PREFIX))
 }
 
+pub fn is_pause(element: &Element) -> bool {
+    element.id().is_some_and(|id| id.starts_with(PAUSE_PREFIX))
+}
+
 /// Returns a `<configuration>` without holds and managed cluster options.
 pub fn without_managed(configuration: &Element) -> Element {
     let mut configuration = configuration.clone();
@@ -37,6 +44,7 @@ pub fn without_managed(configuration: &Element) -> Element {
     if let Some(options) = configuration.child_mut("crm_config") {
         for set in options.elements_mut() {
             set.remove_elements(|pair| pair.attr("name").is_some_and(|name| MANAGED_OPTIONS.contains(&name)));
+            set.remove_elements(is_pause);
         }
         options.remove_elements(|set| set.id() == Some("cib-bootstrap-options") && set.children().is_empty());
     }

@@ -9,7 +9,7 @@ use crate::decide::plan::Plan;
 use crate::decide::request::{File, Request};
 use crate::decide::spec::{self, Spec};
 use crate::decide::timeouts::Platform;
-use crate::decide::{copy, create, join, links, prove, remove};
+use crate::decide::{copy, create, join, links, prove, remove, whole};
 use crate::fleet::Fleet;
 use clap::{Parser, ValueEnum};
 use diagnostics::Failure;
@@ -23,10 +23,12 @@ use std::path::{Path, PathBuf};
 
 const INVITATION_BYTES_MAX: u64 = 16 << 10;
 
-/// Create and prove a cluster; change its nodes and links
+/// Create, prove, stop and start a cluster; change its nodes and links
 ///
 /// 'create NAME NODE...' checks the machines, and sets up Corosync, SBD and a witness on them. 'prove [NODE...]' resets each
 /// node by its watchdog and its fence device, one at a time, and then runs the drill.
+///
+/// 'stop' stops all services where they run, and then the cluster on all nodes. 'start' starts it, and waits for the services.
 ///
 /// 'add NODE' and 'replace NODE' bring a machine into the running cluster, and prove it. 'remove NODE' takes one out.
 /// 'address NODE=ADDRESS...' changes addresses, and 'add-link NODE=ADDRESS...' gives Corosync another network. 'copy PATH...'
@@ -88,6 +90,8 @@ struct Options {
 enum Subcommand {
     Create,
     Prove,
+    Stop,
+    Start,
     Add,
     Remove,
     Replace,
@@ -99,8 +103,7 @@ enum Subcommand {
 impl Tool for Options {
     const NAME: &'static str = "cluster";
     const CALL: &'static str = "systole cluster";
-    const USAGE: &'static str =
-        "[OPTION...] create|prove|add|remove|replace|address|add-link|copy [ARGUMENT...]";
+    const USAGE: &'static str = "[OPTION...] SUBCOMMAND [ARGUMENT...]";
     output::shared_options!(common);
 }
 
@@ -200,6 +203,7 @@ fn plan_change(subcommand: Subcommand, options: &Options, fleet: &mut Fleet) -> 
         Subcommand::Address | Subcommand::AddLink => {
             (!specs.is_empty() && have_addresses(1), "NODE=ADDRESS...")
         }
+        Subcommand::Stop | Subcommand::Start => (specs.is_empty(), "no argument: this is for all nodes"),
         _ => (have_addresses(0), "only names of nodes"),
     };
     if !is_fit {
@@ -220,6 +224,8 @@ fn plan_change(subcommand: Subcommand, options: &Options, fleet: &mut Fleet) -> 
         }
         (Subcommand::Address, _) => links::address(&specs, options.link.unwrap_or(0), &survey),
         (Subcommand::AddLink, _) => links::add_link(&specs, &survey),
+        (Subcommand::Stop, _) => whole::stop(&survey),
+        (Subcommand::Start, _) => whole::start(&survey),
         _ => prove::plan(&names(&specs), &survey),
     };
     Ok(plan.unwrap_or_else(Plan::refused))

@@ -23,6 +23,7 @@ const CREATE: &str = "2. Create the cluster";
 const CONFIGURE: &str = "3. Configure fencing and a service";
 const PROVE: &str = "4. Prove it";
 const TWO_SERVERS: &str = "Two servers";
+const STOP: &str = "Stop and start the cluster";
 const ADD: &str = "Add a node";
 const REMOVE: &str = "Remove a node";
 const REPLACE: &str = "Replace a machine";
@@ -153,7 +154,20 @@ mod tests {
         let page = Page::read(PAGE).unwrap();
         assert_eq!(
             page.headings(),
-            [INSTALL, CREATE, CONFIGURE, PROVE, TWO_SERVERS, ADD, REMOVE, REPLACE, ADD_LINK, ADDRESS, COPY]
+            [
+                INSTALL,
+                CREATE,
+                CONFIGURE,
+                PROVE,
+                TWO_SERVERS,
+                STOP,
+                ADD,
+                REMOVE,
+                REPLACE,
+                ADD_LINK,
+                ADDRESS,
+                COPY
+            ]
         );
         let others = page.packages().into_iter().filter(|name| !name.starts_with("./") && *name != "crmsh");
         assert_eq!(Vec::from_iter(others), LAYER);

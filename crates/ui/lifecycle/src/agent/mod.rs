@@ -12,6 +12,7 @@ pub(crate) mod journal;
 mod orders;
 mod programs;
 mod ring;
+mod services;
 mod udp;
 mod units;
 
@@ -148,6 +149,11 @@ impl Agent {
             }
             Request::StopPacemaker => reply(units::stop_pacemaker()),
             Request::StopCorosync => reply(units::stop_corosync()),
+            Request::Halt => reply(units::halt()),
+            Request::Pause => reply(services::pause()),
+            Request::Unpause => reply(services::unpause()),
+            Request::BeginStopStandby(nodes) => reply(services::begin_standby(&nodes)),
+            Request::EndStopStandby(nodes) => reply(services::end_standby(&nodes)),
             Request::RestartWithoutSbd => reply(units::restart_without_sbd()),
             Request::SetOption { name, value } => reply(orders::set_option(&name, &value)),
             Request::TestWitness(invitation) => reply(orders::test_witness(invitation.as_ref())),

@@ -85,15 +85,19 @@ pub fn stop_pacemaker() -> Result<(), Fault> {
     systemctl(&["stop", "pacemaker"])
 }
 
-/// SBD and the quorum device's daemon stop with Corosync.
 pub fn stop_corosync() -> Result<(), Fault> {
     disable(&["pacemaker", "corosync", QUORUM_DEVICE])?;
+    halt()
+}
+
+/// SBD and the quorum device's daemon stop with Corosync.
+pub fn halt() -> Result<(), Fault> {
     systemctl(&["stop", "pacemaker", "corosync"])
 }
 
 pub fn restart_without_sbd() -> Result<(), Fault> {
     let has_quorum_device = succeeds(&["systemctl", "is-active", QUORUM_DEVICE]);
-    systemctl(&["stop", "pacemaker", "corosync"])?;
+    halt()?;
     disable(&SBD_UNITS)?;
     start_corosync(has_quorum_device)?;
     start("pacemaker")

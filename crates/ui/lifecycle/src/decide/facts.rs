@@ -120,6 +120,15 @@ impl Machine {
         self.facts.version.split('.').map_while(|number| number.parse::<u32>().ok()).lt([0, 5])
     }
 
+    pub fn check_release(&self) -> Option<String> {
+        self.is_before_0_5()
+            .then(|| format!("{} has Systole {}: upgrade it first", self.name, self.facts.version))
+    }
+
+    pub fn runs_pacemaker(&self) -> bool {
+        self.facts.live.view.is_some()
+    }
+
     /// Returns its own address that an entry of the node list means.
     pub fn own_address(&self, text: &str) -> Option<IpAddr> {
         let resolved = self.facts.resolved.get(text).into_iter().flatten().copied();

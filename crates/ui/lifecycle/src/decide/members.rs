@@ -4,7 +4,7 @@
 use super::facts::{Machine, Survey};
 use super::plan::{Goal, Obstacles, Step};
 use super::request::Request;
-use super::view::{Presence, View};
+use super::view::View;
 use corosync_conf::{Conf, Entry, FILE, pending_keys, sections};
 use model::NodeName;
 
@@ -105,10 +105,7 @@ impl<'s> Members<'s> {
 
     /// Demands that a node is known to run nothing, or can be emptied.
     pub fn check_accounted(&self, name: &NodeName) -> Option<String> {
-        let lost = (self.view.presence(name) == Some(Presence::Unclean)).then(|| {
-            format!("{name} is lost, and not yet fenced: make sure that it is off, and then run: stonith_admin --confirm {name}")
-        });
-        lost.or_else(|| self.view.check_stoppable(name))
+        self.view.check_fenced(name).or_else(|| self.view.check_stoppable(name))
     }
 
     /// Demands that the nodes' files are alike and in effect, since a reload activates all of a file. An interrupted run leaves

@@ -9,15 +9,18 @@ pub mod join;
 pub mod links;
 mod members;
 mod newcomers;
+pub mod pause;
 pub mod plan;
 pub mod prove;
 pub mod remove;
 pub mod request;
+mod roster;
 pub mod sbd;
 pub mod spec;
 #[cfg(test)]
 mod tests;
 pub mod timeouts;
 pub mod view;
+pub mod whole;
 
 pub use members::listed;

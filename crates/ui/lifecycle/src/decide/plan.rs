@@ -3,9 +3,10 @@
 
 use super::facts::Live;
 use super::request::Request;
+use super::view::{Presence, Purpose};
 use core::net::{IpAddr, SocketAddr};
 use corosync_conf::Conf;
-use model::NodeName;
+use model::{ExitCode, NodeName};
 use serde::{Deserialize, Serialize};
 
 pub const RELOAD_HINT: &str = "see journalctl -u corosync, and make sure that each name in the list still resolves to the address that Corosync uses";
@@ -135,6 +136,16 @@ pub enum Goal {
     Online(Vec<NodeName>),
     /// The witness would decide a split between these nodes.
     WitnessReady(Vec<NodeName>),
+    /// Like `Online`, for the IDs of nodes that need not boot first.
+    Joined(Vec<u32>),
+    /// No resource is active but fence devices.
+    NothingRuns,
+    /// Each node that is online is in standby.
+    AllInStandby,
+    /// No node has the standby of a stop.
+    NoStopStandby,
+    /// The resources run as they are configured.
+    Serving,
 }
 
 impl Goal {
@@ -152,12 +163,43 @@ impl Goal {
                 view.is_some_and(|view| view.is_quorate && names.iter().all(|it| view.is_online(it)))
             }
             Goal::WitnessReady(names) => view.is_some_and(|view| view.is_witness_ready(names)),
+            Goal::Joined(ids) => {
+                view.is_some_and(|view| view.is_quorate && ids.iter().all(|id| view.has_joined(*id)))
+            }
+            Goal::NothingRuns => view.is_some_and(|view| view.active.is_empty()),
+            Goal::AllInStandby => view.is_some_and(|view| {
+                view.nodes.values().all(|it| it.is_standby || it.presence != Presence::Online)
+            }),
+            Goal::NoStopStandby => {
+                view.is_some_and(|view| view.nodes.values().all(|it| it.held_for != Some(Purpose::Stop)))
+            }
+            Goal::Serving => view.is_some_and(|view| view.problems.is_empty()),
         }
     }
 
+    /// The code with which the command ends if it is not reached.
+    pub fn exit_code(&self) -> ExitCode {
+        if matches!(self, Goal::NothingRuns | Goal::Serving) { ExitCode::ERROR } else { ExitCode::TIMEOUT }
+    }
+
     /// Says what is wrong if it is not reached.
-    pub fn failure(&self) -> String {
+    pub fn failure(&self, live: &Live) -> String {
+        let view = live.view.as_ref();
         match self {
+            Goal::Joined(_) => {
+                "the nodes have not all joined a cluster with quorum; see systole status".to_owned()
+            }
+            Goal::NothingRuns => format!(
+                "these resources have not stopped: {}; see systole status. All others stay stopped until you run: systole cluster start",
+                view.map(|view| view.active.join(", ")).unwrap_or_default()
+            ),
+            Goal::AllInStandby | Goal::NoStopStandby => {
+                "the cluster has not recorded the change of standby; see journalctl -u pacemaker".to_owned()
+            }
+            Goal::Serving => format!(
+                "the cluster runs, but {}; see systole explain",
+                view.map(|view| view.problems.join("; ")).unwrap_or_default()
+            ),
             Goal::Loaded(_) => {
                 format!("Corosync has not loaded the new node list; {RELOAD_HINT}")
             }

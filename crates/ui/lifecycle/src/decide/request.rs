@@ -64,6 +64,15 @@ pub enum Request {
     StopPacemaker,
     /// Also keeps the cluster from starting at boot.
     StopCorosync,
+    /// Stops Pacemaker and Corosync until the next boot.
+    Halt,
+    /// Sets `stop-all-resources` for a stop.
+    Pause,
+    /// Deletes `stop-all-resources` if one of our commands has set it.
+    Unpause,
+    /// Puts nodes in a standby that ends with their daemons.
+    BeginStopStandby(Vec<NodeName>),
+    EndStopStandby(Vec<NodeName>),
     RestartWithoutSbd,
     SetOption {
         name: String,

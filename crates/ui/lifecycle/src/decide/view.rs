@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The part of the CIB that the plans depend on.
 
+use super::pause::Pause;
+use advice::health::{ProblemKind, Subject, health};
 use advice::rehearse::{self, proof};
 use model::lease::{self, Standing};
 use model::options::cluster::{FENCING_ENABLED, WITNESS};
@@ -19,6 +21,8 @@ pub const STANDBY_MARK: &str = "standby-for";
 pub enum Purpose {
     Proof,
     Restart,
+    /// This standby and its mark are transient attributes.
+    Stop,
 }
 
 impl Purpose {
@@ -26,6 +30,7 @@ impl Purpose {
         match self {
             Purpose::Proof => "proof",
             Purpose::Restart => "restart",
+            Purpose::Stop => "stop",
         }
     }
 }
@@ -44,6 +49,17 @@ pub struct View {
     /// The ID of an active resource that runs DLM.
     #[serde(default)]
     pub dlm: Option<String>,
+    #[serde(default)]
+    pub pause: Option<Pause>,
+    /// The resources that are active anywhere, without fence devices.
+    #[serde(default)]
+    pub active: Vec<String>,
+    /// As [`Node::left_running`], for all remote and guest nodes.
+    #[serde(default)]
+    pub left_on_remote_nodes: Vec<String>,
+    /// A clause for each resource that does not run as it is configured.
+    #[serde(default)]
+    pub problems: Vec<String>,
     pub nodes: BTreeMap<NodeName, Node>,
     /// The ways to fence each node, and each machine that was asked for.
     pub means: BTreeMap<NodeName, Means>,
@@ -109,7 +125,13 @@ impl View {
                 node.device_proof = pass.map(|pass| Proof { at_s: pass.at_s, machine: pass.machine });
             }
         }
+        let active = cluster.resources.iter().filter(|it| !it.state.fence_device && it.agent.is_some());
+        let remote = cluster.nodes.iter().filter(|node| node.kind != NodeKind::Cluster);
         View {
+            pause: Pause::of(&cluster),
+            active: active.filter(|it| !it.state.active_on.is_empty()).map(|it| it.id.to_string()).collect(),
+            left_on_remote_nodes: remote.flat_map(|node| Node::of(node, &cluster).left_running).collect(),
+            problems: problems(&cluster, &nodes),
             is_quorate: cluster.quorate && cluster.dc.is_some(),
             has_resources: has_resources(cib),
             is_fencing_enabled: FENCING_ENABLED.get(&cluster.options),
@@ -129,6 +151,17 @@ impl View {
 
     pub fn is_online(&self, name: &NodeName) -> bool {
         self.presence(name) == Some(Presence::Online)
+    }
+
+    pub fn has_joined(&self, id: u32) -> bool {
+        self.nodes.values().any(|node| node.id == id && node.presence == Presence::Online)
+    }
+
+    /// Returns an obstacle if the cluster has yet to fence a node.
+    pub fn check_fenced(&self, name: &NodeName) -> Option<String> {
+        (self.presence(name) == Some(Presence::Unclean)).then(|| {
+            format!("{name} is lost, and not yet fenced: make sure that it is off, and then run: stonith_admin --confirm {name}")
+        })
     }
 
     /// Whether the witness would decide a split between these nodes.
@@ -171,7 +204,7 @@ impl Node {
             presence,
             // The scheduler's own flag is also set for a node that is pending or parked.
             is_standby: attribute("standby").and_then(model::parse_bool) == Some(true),
-            held_for: [Purpose::Proof, Purpose::Restart]
+            held_for: [Purpose::Proof, Purpose::Restart, Purpose::Stop]
                 .into_iter()
                 .find(|it| attribute(STANDBY_MARK) == Some(it.word())),
             device_proof: None,
@@ -204,6 +237,15 @@ impl Means {
             has_watchdog: plan.has_watchdog(),
         }
     }
+}
+
+/// Nothing is missed on a node that is offline or in standby. An action in progress is no problem: it may be any monitor.
+fn problems(cluster: &scheduler::Cluster, nodes: &BTreeMap<NodeName, Node>) -> Vec<String> {
+    let absent = nodes.iter().filter(|(_, node)| node.is_standby || node.presence == Presence::Offline);
+    let all = health(cluster, &Vec::from_iter(absent.map(|(name, _)| name.as_str()))).problems.into_iter();
+    all.filter(|it| matches!(it.subject, Subject::Resource(_)) && it.kind != ProblemKind::InTransition)
+        .map(|problem| problem.to_string())
+        .collect()
 }
 
 pub fn has_resources(cib: &Element) -> bool {

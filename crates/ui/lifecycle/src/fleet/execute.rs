@@ -55,19 +55,22 @@ impl Fleet {
 
     fn wait(&mut self, node: &NodeName, goal: &Goal, timeout: Duration) -> Result<(), Failure> {
         let end = Instant::now() + timeout;
-        while !goal.is_reached(&self.ask::<Live>(node, &Request::Live)?) {
+        loop {
+            let live: Live = self.ask(node, &Request::Live)?;
+            if goal.is_reached(&live) {
+                return Ok(());
+            }
             if Instant::now() > end {
                 let after = if timeout.is_zero() {
                     String::new()
                 } else {
                     format!("after {} s, ", timeout.as_secs())
                 };
-                let text = format!("on {node}, {after}{}", goal.failure());
-                return Err(Failure::new(ExitCode::TIMEOUT, text));
+                let text = format!("on {node}, {after}{}", goal.failure(&live));
+                return Err(Failure::new(goal.exit_code(), text));
             }
             std::thread::sleep(POLL_INTERVAL);
         }
-        Ok(())
     }
 
     fn shared_files(&mut self, source: Option<&NodeName>) -> Result<Vec<File>, Failure> {

@@ -1,12 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The page's changes of a running cluster. None may reset a node or restart the site, unless it says so.
 
-use super::{ADD, ADD_LINK, ADDRESS, COPY, REMOVE, enter, expect, save_site};
+use super::{ADD, ADD_LINK, ADDRESS, COPY, REMOVE, STOP, enter, expect, save_site};
 use crate::manual::site::Site;
 use crate::manual::until_online;
 use anyhow::{Result, ensure};
 
 const RING: &str = "corosync-quorumtool -s | grep '^Ring ID'";
+
+/// Stops and starts the whole cluster. The site starts once.
+pub fn restart(site: &mut Site) -> Result<()> {
+    site.server()?;
+    let before = site.tally()?;
+    enter(site, STOP)?;
+    site.server()?;
+    expect(site, "node2", "start", 0, "Nothing to do")?;
+    site.expect_since(&before, &[], 1)
+}
 
 /// Adds node3 to two servers.
 pub fn grow(site: &mut Site) -> Result<()> {

@@ -33,12 +33,19 @@ pub fn three(site: &mut Site) -> Result<String> {
     expect(site, "node1", "create city node1 node2 node3 --yes", 113, "use --overwrite")?;
     other_tools(site).context("pcs and crmsh")?;
     site.expect_since(&before, &[], 0)?;
-    for node in NODES {
-        site.testbed.until_run(node, "cat /run/sbd.lease", |report| report.contains("wait="))?;
-    }
+    until_leased(site)?;
+    changes::restart(site).context("stopping and starting")?;
+    until_leased(site)?;
     pull_cord(site, "node2")?;
     broken_device(site).context("a broken device before a watchdog")?;
     Ok(format!("3 commands: created in {} s, proved after {} s", created.as_secs(), proved.as_secs()))
+}
+
+fn until_leased(site: &Site) -> Result<()> {
+    for node in NODES {
+        site.testbed.until_run(node, "cat /run/sbd.lease", |report| report.contains("wait="))?;
+    }
+    Ok(())
 }
 
 /// The watchdog's level then fences the node, which must not prove the device.

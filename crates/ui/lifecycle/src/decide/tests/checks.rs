@@ -7,7 +7,7 @@ use crate::decide::plan::{Action, Goal, Plan};
 use crate::decide::request::{File, Request};
 use crate::decide::timeouts::Platform;
 use crate::decide::view::Presence;
-use crate::decide::{copy, create, join, links, prove, remove};
+use crate::decide::{copy, create, join, links, prove, remove, whole};
 
 type Edit = fn(&mut Facts);
 
@@ -259,4 +259,53 @@ fn a_copy_leaves_an_existing_folder_its_rights_and_says_so() {
     let plan = copy::plan(&[vec![folder(0o700)]], &stamps, &three().survey());
     assert_has(&plan.warnings, "/etc/keys exists on n2 with another owner or other rights");
     assert_eq!(Vec::from_iter(plan.steps.iter().map(|step| &*step.title)), ["create /etc/keys on n3"]);
+}
+
+fn without(mut survey: Survey, silent: &[&str]) -> Survey {
+    survey.machines.retain(|machine| !silent.contains(&machine.name.as_str()));
+    survey
+}
+
+#[test]
+fn a_cluster_is_not_stopped_while_a_service_would_go_on() {
+    assert_has(&whole::stop(&without(three().survey(), &["n3"])).unwrap().obstacles, "would take over");
+    let mut world = three();
+    world.cib.nodes.get_mut(&"n2".into()).unwrap().left_running = vec!["web".into()];
+    assert_eq!(
+        world.plan(&whole::stop).obstacles,
+        ["web would go on running on n2: end their maintenance first"]
+    );
+    let mut world = three();
+    *world.host("n3") = new_host(3);
+    let plan = whole::stop(&without(world.survey(), &["n3"])).unwrap();
+    assert!(plan.obstacles.is_empty() && plan.warnings.len() == 1, "{plan:#?}");
+    world.cib.nodes.get_mut(&"n3".into()).unwrap().presence = Presence::Unclean;
+    assert_has(&world.plan(&whole::stop).obstacles, "n3 is lost, and not yet fenced");
+    world.host("n1").facts.version = "0.4.0".into();
+    assert_has(&world.plan(&whole::stop).obstacles, "n1 has Systole 0.4.0");
+}
+
+#[test]
+fn a_start_asks_before_a_fencing_and_refuses_a_split() {
+    let mut world = three();
+    world.complete(&whole::stop);
+    let plan = |silent| whole::start(&without(world.survey(), silent)).unwrap();
+    assert_eq!(plan(&[]).risk, "");
+    assert!(plan(&["n3"]).obstacles.is_empty() && plan(&["n3"]).risk.contains("will fence n3"));
+    assert_has(&plan(&["n2", "n3"]).obstacles, "no quorum");
+    world.host("n2").facts.key_digest = Some("other".into());
+    assert_has(&world.plan(&whole::start).obstacles, "different keys");
+    world.host("n2").facts.conf = Some(world.conf("n2").text().replace("token: 1000", "token: 9"));
+    assert_has(&world.plan(&whole::start).obstacles, "on n2 differs");
+}
+
+#[test]
+fn a_start_names_the_service_that_does_not_run() {
+    let mut world = three();
+    world.cib.problems = vec!["web has failed on n1".into()];
+    let (plan, live) = (world.plan(&whole::start), world.survey().machines.remove(0).facts.live);
+    assert_eq!(plan.steps[0].parts.last().unwrap().1, Action::Demand(Goal::Serving));
+    assert!(
+        !Goal::Serving.is_reached(&live) && Goal::Serving.failure(&live).contains("web has failed on n1")
+    );
 }

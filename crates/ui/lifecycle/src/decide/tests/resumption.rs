@@ -2,9 +2,10 @@
 //! Each command, interrupted after every action and run again, ends in the same cluster.
 
 use super::world::{Planner, World, creation, invitation, joining, new_host, specs};
+use crate::decide::pause::Pause;
 use crate::decide::plan::Action;
 use crate::decide::request::Request;
-use crate::decide::{create, join, links, prove, remove};
+use crate::decide::{create, join, links, prove, remove, whole};
 use corosync_conf::Conf;
 
 /// Returns the cluster of an undisturbed run.
@@ -159,4 +160,45 @@ fn a_proof_goes_on_and_then_only_drills() {
     let mut replaced = world.clone();
     replaced.host("n2").facts.machine = Some(7);
     assert_eq!(replaced.plan(&|survey| prove::plan(&[], survey)).steps.len(), 5);
+}
+
+/// Three nodes of which an administrator has put one in standby, and a pair with a witness.
+fn running_clusters() -> [World; 2] {
+    let mut three = World::cluster(&creation("n1 n2 n3"));
+    three.cib.nodes.get_mut(&"n3".into()).unwrap().is_standby = true;
+    [three, World::cluster(&create::Wish { witness: invitation(), ..creation("n1 n2") })]
+}
+
+#[test]
+fn a_cluster_stops_and_starts_as_it_was() {
+    for running in running_clusters() {
+        let stopped = resumed_and_done(&running, &whole::stop);
+        assert!(stopped.hosts.values().all(|host| host.loaded.is_none()) && stopped.server.is_none());
+        assert_eq!(stopped.cib, running.cib, "a boot would not start the services");
+        assert_eq!(resumed_and_done(&stopped, &whole::start).essence(), running.essence());
+    }
+}
+
+#[test]
+fn an_interrupted_stop_starts_no_service_and_is_taken_back_by_start() {
+    for running in running_clusters() {
+        for limit in 0..running.clone().complete(&whole::stop) {
+            let mut world = running.clone();
+            world.run(&whole::stop, limit);
+            let mut taken_back = world.clone();
+            world.complete(&whole::stop);
+            assert_eq!(world.starts, running.starts, "after {limit} actions");
+            taken_back.complete(&whole::start);
+            assert_eq!(taken_back.essence(), running.clone().essence(), "after {limit} actions");
+        }
+    }
+}
+
+#[test]
+fn an_administrators_stop_of_all_resources_outlasts_stop_and_start() {
+    let [mut world, _] = running_clusters();
+    (world.cib.pause, world.server) = (Some(Pause::Foreign), None);
+    world.complete(&whole::stop);
+    world.complete(&whole::start);
+    assert_eq!((world.cib.pause, world.server), (Some(Pause::Foreign), None));
 }

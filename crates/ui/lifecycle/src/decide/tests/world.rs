@@ -3,10 +3,11 @@
 
 use crate::decide::facts::{Facts, Live, Machine, Ring, Survey, Watchdog};
 use crate::decide::invitation::Invitation;
+use crate::decide::pause::Pause;
 use crate::decide::plan::{Action, Obstacles, Plan};
 use crate::decide::request::Request;
 use crate::decide::spec::Spec;
-use crate::decide::view::{Means, Node, Presence, Proof, View};
+use crate::decide::view::{Means, Node, Presence, Proof, Purpose, View};
 use crate::decide::{create, join, listed};
 use corosync_conf::{Conf, sections};
 use model::NodeName;
@@ -29,6 +30,10 @@ pub struct World {
     pub hosts: BTreeMap<NodeName, Host>,
     pub cib: View,
     pub is_witness_dead: bool,
+    /// The node on which the one service runs.
+    pub server: Option<NodeName>,
+    /// The number of its starts.
+    pub starts: u32,
     /// Each run has keys of its own.
     runs: u32,
 }
@@ -90,6 +95,8 @@ impl World {
             },
             hosts,
             is_witness_dead: false,
+            server: None,
+            starts: 0,
             runs: 0,
         }
     }
@@ -99,6 +106,7 @@ impl World {
         let mut world = World::new();
         world.complete(&|survey| create::plan(wish, survey));
         world.cib.has_resources = true;
+        world.schedule();
         world
     }
 
@@ -144,6 +152,7 @@ impl World {
             }
         });
         let mut view = self.cib.clone();
+        view.active.extend(self.server.iter().map(|_| "web".to_owned()));
         for (name, node) in &mut view.nodes {
             let is_pair =
                 self.hosts[name].loaded.as_ref().is_some_and(|conf| conf.has_quorum_flag("two_node"));
@@ -203,6 +212,27 @@ impl World {
             }
             Action::Ask(request) => self.answer(name, request),
         }
+        self.schedule();
+    }
+
+    /// Leaves the service where it is if it may run there, and otherwise starts it on the first node that may.
+    fn schedule(&mut self) {
+        let may_run = |name: &NodeName| {
+            let is_available =
+                self.hosts[name].runs_pacemaker && !self.cib.nodes.get(name).is_none_or(|it| it.is_standby);
+            is_available && self.cib.has_resources && self.cib.pause.is_none()
+        };
+        if !self.server.as_ref().is_some_and(may_run) {
+            self.server = self.hosts.keys().find(|name| may_run(name)).cloned();
+            self.starts += u32::from(self.server.is_some());
+        }
+    }
+
+    fn stop_pacemaker(&mut self, name: &NodeName) {
+        self.host(name).runs_pacemaker = false;
+        if let Some(node) = self.cib.nodes.get_mut(name).filter(|node| node.held_for == Some(Purpose::Stop)) {
+            (node.is_standby, node.held_for) = (false, None);
+        }
     }
 
     fn answer(&mut self, name: &NodeName, request: &Request) {
@@ -211,9 +241,17 @@ impl World {
             Request::StartCorosync { .. } => self.start_corosync(name),
             Request::ExpectJoin(_) => assert!(self.hosts[name].facts.conf.is_some()),
             Request::StartPacemaker { at_boot } => {
-                (self.host(name).runs_pacemaker, self.host(name).facts.starts_at_boot) = (true, *at_boot)
+                self.host(name).runs_pacemaker = true;
+                self.host(name).facts.starts_at_boot |= *at_boot;
             }
-            Request::StopPacemaker => self.host(name).runs_pacemaker = false,
+            Request::StopPacemaker => self.stop_pacemaker(name),
+            Request::Halt => {
+                assert!(
+                    self.hosts.values().all(|it| !it.runs_pacemaker),
+                    "{name} takes its vote from a running node"
+                );
+                self.host(name).loaded = None;
+            }
             Request::StopCorosync => {
                 (self.host(name).loaded, self.host(name).facts.starts_at_boot) = (None, false)
             }
@@ -250,6 +288,14 @@ impl World {
             Request::Hold(name, purpose) => {
                 edit(name, &|node| (node.is_standby, node.held_for) = (true, Some(*purpose)))
             }
+            Request::BeginStopStandby(names) => names.iter().for_each(|name| {
+                edit(name, &|node| (node.is_standby, node.held_for) = (true, Some(Purpose::Stop)))
+            }),
+            Request::EndStopStandby(names) => names
+                .iter()
+                .for_each(|name| edit(name, &|node| (node.is_standby, node.held_for) = (false, None))),
+            Request::Pause => self.cib.pause = Some(Pause::Stop),
+            Request::Unpause => self.cib.pause = self.cib.pause.filter(|it| *it == Pause::Foreign),
             Request::Release(name) => edit(name, &|node| (node.is_standby, node.held_for) = (false, None)),
             Request::ForgetProofs(name) => {
                 edit(name, &|node| (node.device_proof, node.watchdog_proof) = (None, None))
@@ -295,9 +341,8 @@ impl World {
     /// Returns it without what may differ between equal clusters, and demands that all nodes have one key and one file.
     pub fn essence(mut self) -> World {
         let running = || self.hosts.values().filter(|host| host.loaded.is_some());
-        assert_eq!(
-            BTreeSet::from_iter(running().map(|host| (&host.facts.key_digest, &host.facts.conf))).len(),
-            1
+        assert!(
+            BTreeSet::from_iter(running().map(|host| (&host.facts.key_digest, &host.facts.conf))).len() <= 1
         );
         for host in self.hosts.values_mut() {
             host.facts.key_digest = host.facts.key_digest.as_ref().map(|_| String::new());
@@ -308,6 +353,6 @@ impl World {
                 *text = lines.join("\n");
             }
         }
-        World { runs: 0, ..self }
+        World { runs: 0, starts: 0, server: self.server.as_ref().map(|_| NodeName::default()), ..self }
     }
 }
