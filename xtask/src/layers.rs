@@ -113,7 +113,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     (
         "tune",
-        "cib-client cluster compat corosync-conf diagnostics messages model node-state output runtime sys xml",
+        "cib-client cluster compat diagnostics lifecycle messages model node-state output runtime sys xml",
     ),
     (
         "watch",

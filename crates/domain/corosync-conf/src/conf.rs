@@ -115,6 +115,23 @@ impl Conf {
         }
     }
 
+    /// Sets a value in `totem`, or in a link's `interface` there, which is added if it is missing.
+    pub fn with_totem_setting(&self, link: Option<u8>, name: &str, value: &str) -> Conf {
+        let all = sections(&self.0);
+        let missing = link.filter(|_| !all.iter().any(|it| it.is_for(link)));
+        let Some((link, totem)) = missing.zip(all.iter().rfind(|it| it.is_for(None))) else {
+            return self.with(|it| it.is_for(link), name, Some(value));
+        };
+        let mut lines = self.lines();
+        let outer = inner_indent(&lines, totem);
+        let inner = outer.repeat(2);
+        lines.insert(
+            totem.end,
+            format!("{outer}interface {{\n{inner}linknumber: {link}\n{inner}{name}: {value}\n{outer}}}"),
+        );
+        Conf::of_lines(&lines)
+    }
+
     /// Sets or deletes a setting of the node with this ID.
     pub fn with_node_setting(&self, id: u32, name: &str, value: Option<&str>) -> Conf {
         self.with(|it| it.path == NODE && entry_of(it).id == id, name, value)

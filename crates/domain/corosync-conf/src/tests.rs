@@ -71,3 +71,17 @@ fn the_loaded_list_is_ordered_by_id() {
     let loaded = keys.map(|(key, value)| (format!("nodelist.node.{key}"), value.to_owned())).into();
     assert_eq!(Entry::all_loaded(&loaded), [third(), Entry { id: 7, ..Entry::default() }]);
 }
+
+#[test]
+fn settings_of_totem_are_replaced_or_added_in_their_own_sections() {
+    let old =
+        conf("totem {| # token: 1 {| token : 3000| interface {|  ringnumber: 1| }|}|other {| token: 5|}");
+    let keys = [(None, "token"), (None, "hold"), (Some(0), "a"), (Some(0), "b"), (Some(1), "a")];
+    assert_eq!(
+        keys.into_iter().fold(old, |conf, (link, name)| conf.with_totem_setting(link, name, "9")),
+        conf(
+            "totem {| # token: 1 {| token: 9| interface {|  ringnumber: 1|  a: 9| }| hold: 9| \
+             interface {|  linknumber: 0|  a: 9|  b: 9| }|}|other {| token: 5|}|"
+        )
+    );
+}

@@ -3,6 +3,7 @@
 
 use crate::decide::plan::{Plan, Step};
 use crate::decide::request::Request;
+use crate::decide::retime::{self, Retiming};
 use crate::fleet::Fleet;
 use diagnostics::Failure;
 use model::ExitCode;
@@ -30,6 +31,14 @@ pub fn run(
     });
     out.add_once(report(&plan, done));
     ended
+}
+
+/// Brings new timeouts to all nodes of this machine's cluster. Returns whether it has changed anything.
+pub fn retime(wish: &Retiming, consent: Consent, out: &mut Output<'_>) -> Result<bool, Failure> {
+    let mut fleet = Fleet::default();
+    let plan = retime::plan(wish, &fleet.survey_cluster(None, &[])?).unwrap_or_else(Plan::refused);
+    let changes = !plan.steps.is_empty() && !consent.dry_run;
+    run(plan, &mut fleet, consent, out).map(|_| changes)
 }
 
 /// Fails if there is an obstacle.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole cluster`: creates and proves a cluster, and changes its nodes and links.
+//! `systole cluster`: creates and proves a cluster, and changes its nodes and links. `systole tune` applies its result by [`retime`].
 //!
 //! `fleet` starts an `agent` on each node, through ssh with a fixed command line; all names and keys travel as JSON on its standard
 //! input. The pure `decide` turns the nodes' facts into obstacles or a plan, which `fleet` carries out. No journal is kept: a plan
@@ -15,3 +15,5 @@ mod wire;
 
 pub use agent::{AGENT, agent};
 pub use command::{command, main};
+pub use course::retime;
+pub use decide::retime::{BEFORE_TUNE, Retiming, TotemKey, TotemSettings};

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The command line.
 
-use crate::apply::{self, Courier};
 use crate::report::Report;
-use crate::{Context, Policy, observe, recommend};
+use crate::{Context, Policy, apply, observe, recommend};
 use clap::Parser;
 use diagnostics::Failure;
 use model::{ExitCode, Interval, lenient};
@@ -36,7 +35,7 @@ Allow for snapshots that freeze a virtual machine for 2 seconds:
 
 Preview the result, and apply it to all nodes:
 
-\tsystole tune --apply pcs")]
+\tsystole tune --apply")]
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
@@ -53,9 +52,10 @@ struct Options {
     /// Print only the settings, in the syntax of corosync.conf
     #[arg(short = 'q', long)]
     quiet: bool,
-    /// Apply the settings to all nodes; pcs or crm copies corosync.conf
-    #[arg(long, value_name = "TOOL")]
-    apply: Option<Courier>,
+    /// Apply the settings to all nodes, over ssh; a TOOL such as pcs or crm is ignored
+    #[arg(long, value_name = "TOOL", num_args = 0..=1, default_missing_value = "ssh",
+          value_parser = ["ssh", "pcs", "crm", "crmsh"], hide_possible_values = true)]
+    apply: Option<String>,
     #[command(flatten)]
     consent: Consent,
 }
@@ -91,8 +91,8 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let policy = Policy { margin: options.margin, known_pause_ms };
     let recommendation = recommend(&sample, &Context::of_this_node(), policy);
     Report { sample: &sample, recommendation: &recommendation }.emit(out)?;
-    if let Some((courier, change)) = options.apply.zip(recommendation.change.as_ref()) {
-        apply::run(&sample.configuration, &recommendation, change, courier, options.consent, out)?;
+    if let Some(change) = recommendation.change.as_ref().filter(|_| options.apply.is_some()) {
+        apply::run(&sample.configuration, &recommendation, change, options.consent, out)?;
     }
     Ok(if recommendation.change.is_some() { ExitCode::OK } else { ExitCode::INDETERMINATE })
 }

@@ -40,14 +40,10 @@ pub struct Sample {
 pub struct Configuration {
     /// The number of nodes in the node list.
     pub nodes: u64,
-    /// Their names, or else their first addresses.
-    pub hosts: Vec<String>,
     /// The numbers of the knet links; empty for another transport.
     pub knet_links: BTreeSet<u8>,
     /// Numeric `totem` settings as corosync.conf has them.
     pub written: BTreeMap<String, u64>,
-    /// The settings in `totem`, `nodelist.node` and `quorum` as texts, by their keys in Corosync's cmap.
-    pub loaded: BTreeMap<String, String>,
     /// Numeric `totem` settings with defaults and derived values. Here `token` includes `token_coefficient`.
     pub effective: BTreeMap<String, u64>,
     pub quorum_device: Option<QuorumDevice>,

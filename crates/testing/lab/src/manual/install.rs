@@ -81,13 +81,13 @@ pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
     ))
 }
 
-/// Lowers Corosync's timeouts through pcs, and raises them through crmsh as far as SBD allows.
+/// Lowers Corosync's timeouts, and raises them as far as SBD allows. Release 0.4.0 needed the name of a tool.
 fn tune(testbed: &Testbed, node: &str) -> Result<()> {
     let tune = "systole tune --duration 10s --margin 1 --yes --apply";
     for (options, code, token_ms) in [
-        ("pcs --tolerate 500ms", 0, 875..1000),
+        ("--tolerate 500ms", 0, 875..1000),
         ("crm --tolerate 1s", 0, 1750..2000),
-        ("pcs --tolerate 9s", 107, 1750..2000),
+        ("--tolerate 9s", 107, 1750..2000),
     ] {
         testbed.run_within(STEP_TIMEOUT, node, &format!("set +e; {tune} {options} >&2; [ $? = {code} ]"))?;
         for member in testbed.members() {

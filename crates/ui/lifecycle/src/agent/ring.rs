@@ -8,6 +8,7 @@ use std::time::Duration;
 
 /// Corosync defers requests for up to a quorum device's `sync_timeout`.
 const PATIENCE: Duration = Duration::from_secs(45);
+const EFFECTIVE: &str = "runtime.config.totem.";
 const CS_OK: &str = "1";
 
 /// Returns `None` unless Corosync answers.
@@ -23,6 +24,12 @@ async fn ask() -> Result<Ring, JoinError> {
             ring.loaded.extend(map.get(&key).await?.map(|value| (key, value)));
         }
     }
+    for key in map.keys(EFFECTIVE).await? {
+        let number = map.get(&key).await?.and_then(|value| value.parse().ok());
+        ring.effective.extend(key.strip_prefix(EFFECTIVE).map(str::to_owned).zip(number));
+    }
+    let losses = statistics.get("stats.srp.operational_token_lost").await?;
+    ring.token_losses = losses.and_then(|count| count.parse().ok()).unwrap_or(0);
     ring.has_refused_reload = map.get("config.reload_status").await?.is_some_and(|status| status != CS_OK);
     for key in map.keys("runtime.members.").await? {
         if let Some(id) = member_of(&key)

@@ -89,9 +89,19 @@ pub struct Ring {
     pub members: BTreeSet<u32>,
     /// The node's ID and the link's number of each connection that is up.
     pub connections: BTreeSet<(u32, u8)>,
+    /// The numbers of `totem` that it works with, by their keys below that. `token` includes `token_coefficient`.
+    #[serde(default)]
+    pub effective: BTreeMap<String, u64>,
+    #[serde(default)]
+    pub token_losses: u64,
 }
 
 impl Ring {
+    /// Returns 0 if Corosync does not publish it.
+    pub fn timeout_ms(&self, name: &str) -> u64 {
+        self.effective.get(name).copied().unwrap_or(0)
+    }
+
     pub fn entries(&self) -> Vec<Entry> {
         Entry::all_loaded(&self.loaded)
     }

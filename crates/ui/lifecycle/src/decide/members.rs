@@ -7,6 +7,7 @@ use super::request::Request;
 use super::view::View;
 use corosync_conf::{Conf, Entry, FILE, pending_keys, sections};
 use model::NodeName;
+use std::collections::BTreeSet;
 
 /// These keys differ from Corosync's map after an interrupted run. The node list is compared by its entries.
 const OWN_KEYS: [&str; 4] = ["nodelist.", "quorum.two_node", "quorum.expected_votes", "totem.config_version"];
@@ -111,6 +112,15 @@ impl<'s> Members<'s> {
     /// Demands that the nodes' files are alike and in effect, since a reload activates all of a file. An interrupted run leaves
     /// differences, which `without_change` has to remove.
     pub fn check_files(&self, without_change: impl Fn(&Conf) -> Conf) -> Obstacles {
+        self.check_files_apart_from(&BTreeSet::new(), without_change)
+    }
+
+    /// The same for a change that overwrites these keys of Corosync's map, whatever the files have.
+    pub fn check_files_apart_from(
+        &self,
+        keys: &BTreeSet<String>,
+        without_change: impl Fn(&Conf) -> Conf,
+    ) -> Obstacles {
         let (mut obstacles, common) = (Vec::new(), without_change(&self.conf));
         for Machine { name, facts, .. } in self.machines.iter().copied() {
             let (Some(text), Some(ring)) = (&facts.conf, &facts.live.ring) else {
@@ -118,7 +128,9 @@ impl<'s> Members<'s> {
                 continue;
             };
             let pending = pending_keys(&sections(text), &ring.loaded);
-            let key = pending.iter().find(|key| !OWN_KEYS.iter().any(|own| key.starts_with(own)));
+            let key = pending
+                .iter()
+                .find(|key| !keys.contains(*key) && !OWN_KEYS.iter().any(|own| key.starts_with(own)));
             let is_list_pending =
                 without_change(&Conf::of_entries(&ring.entries())).entries() != common.entries();
             if !without_change(&Conf::new(text)).is_like(&common) {

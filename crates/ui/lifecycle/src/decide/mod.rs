@@ -14,6 +14,7 @@ pub mod plan;
 pub mod prove;
 pub mod remove;
 pub mod request;
+pub mod retime;
 mod roster;
 pub mod sbd;
 pub mod spec;

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A plan, its steps, and the findings of the checks before it.
 
-use super::facts::Live;
+use super::facts::{Live, Machine};
 use super::request::Request;
 use super::view::{Presence, Purpose};
 use core::net::{IpAddr, SocketAddr};
 use corosync_conf::Conf;
 use model::{ExitCode, NodeName};
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 
 pub const RELOAD_HINT: &str = "see journalctl -u corosync, and make sure that each name in the list still resolves to the address that Corosync uses";
 
@@ -101,6 +102,13 @@ impl Step {
         self.then(nodes.first(), Action::Demand(Goal::Online(nodes.to_vec())))
     }
 
+    /// Ends the command if a machine's ring has lost a member or its token since the survey.
+    pub fn while_ring_stays(self, machine: &Machine) -> Step {
+        let Some(ring) = &machine.facts.live.ring else { return self };
+        let goal = Goal::Undisturbed { members: ring.members.clone(), token_losses: ring.token_losses };
+        self.then([&machine.name], Action::Demand(goal))
+    }
+
     /// Stops the cluster software. All nodes stop their resources before the first takes its vote away.
     pub fn stop(self, nodes: &[NodeName]) -> Step {
         self.ask(nodes, Request::StopPacemaker).ask(nodes, Request::StopCorosync)
@@ -113,6 +121,10 @@ pub enum Action {
     Await(Goal),
     /// Like `Await`, but fails at once.
     Demand(Goal),
+    /// Lets the time pass in which a fault would show.
+    Linger {
+        ms: u64,
+    },
     /// `Request::Install` with the shared files of a node; without one, with the new keys of this run.
     Install {
         source: Option<NodeName>,
@@ -128,6 +140,10 @@ pub enum Goal {
     Loaded(String),
     /// These IDs are members of Corosync.
     InRing(Vec<u32>),
+    /// Corosync works with these values, by their keys below `totem`.
+    Adopted(BTreeMap<String, u64>),
+    /// Corosync still has these members, and has lost its token no more often.
+    Undisturbed { members: BTreeSet<u32>, token_losses: u64 },
     /// This link is up to these IDs.
     Connected(u8, Vec<u32>),
     /// The CIB has the node.
@@ -155,6 +171,12 @@ impl Goal {
             Goal::Loaded(text) => ring
                 .is_some_and(|ring| !ring.has_refused_reload && ring.entries() == Conf::new(text).entries()),
             Goal::InRing(ids) => ring.is_some_and(|ring| ids.iter().all(|id| ring.members.contains(id))),
+            // Corosync does not publish the effective value of every key.
+            Goal::Adopted(values) => ring.is_some_and(|ring| {
+                values.iter().all(|(key, value)| ring.effective.get(key).is_none_or(|it| it == value))
+            }),
+            Goal::Undisturbed { members, token_losses } => ring
+                .is_some_and(|ring| ring.members.is_superset(members) && ring.token_losses <= *token_losses),
             Goal::Connected(link, ids) => ring.is_some_and(|ring| {
                 ids.iter().all(|id| ring.local_id() == Some(*id) || ring.connections.contains(&(*id, *link)))
             }),
@@ -206,6 +228,12 @@ impl Goal {
             Goal::InRing(_) => {
                 "Corosync does not reach all nodes; check the firewalls, and see journalctl -u corosync"
                     .to_owned()
+            }
+            Goal::Adopted(_) => {
+                "Corosync has not adopted the timeouts; see journalctl -u corosync".to_owned()
+            }
+            Goal::Undisturbed { .. } => {
+                "the ring has lost its token or a node; see journalctl -u corosync".to_owned()
             }
             Goal::Connected(link, _) => {
                 format!("link {link} is not up to all nodes; see corosync-cfgtool -s")

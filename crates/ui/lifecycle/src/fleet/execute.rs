@@ -34,6 +34,10 @@ impl Fleet {
                     nodes.iter().try_for_each(|node| self.wait(node, goal, timeout))?;
                     continue;
                 }
+                Action::Linger { ms } => {
+                    std::thread::sleep(Duration::from_millis(*ms));
+                    continue;
+                }
                 Action::Install { source, sbd, conf } => Request::Install {
                     files: self.shared_files(source.as_ref())?,
                     sbd: sbd.clone(),

@@ -4,27 +4,7 @@
 use crate::Recommendation;
 use crate::recommend::{Change, Setting};
 use crate::sample::Configuration;
-use std::collections::BTreeMap;
-use std::fmt;
-
-/// A setting of the `totem` section, or of one of its links. It displays as in Corosync's cmap.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Key<'a>(pub Option<u8>, pub &'a str);
-
-impl fmt::Display for Key<'_> {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Key(Some(link), name) => write!(out, "interface.{link}.{name}"),
-            Key(None, name) => out.write_str(name),
-        }
-    }
-}
-
-pub type Settings = BTreeMap<Key<'static>, u64>;
-
-pub fn token_ms(settings: &Settings) -> u64 {
-    settings.get(&Key(None, "token")).copied().unwrap_or(0)
-}
+use lifecycle::{TotemKey as Key, TotemSettings as Settings};
 
 /// Returns the reason against applying a recommendation now. SBD's waits must cover the detection time (rule F9), so they rise
 /// before it does. A shorter detection is safe with any.
@@ -82,7 +62,8 @@ mod tests {
         let timeout = Key(Some(0), "knet_ping_timeout");
         sample.configuration.effective.insert(timeout.to_string(), 1825);
         let change = recommend(&sample, &Context::default(), Policy::default()).change.unwrap();
-        let row = |step: &Settings| [token_ms(step), step[&Key(None, "consensus")], step[&timeout]];
+        let row =
+            |step: &Settings| [step[&Key(None, "token")], step[&Key(None, "consensus")], step[&timeout]];
         assert_eq!(
             Vec::from_iter(between(&sample.configuration, &change).iter().map(row)),
             [

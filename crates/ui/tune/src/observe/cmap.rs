@@ -74,18 +74,7 @@ pub async fn configuration(map: &mut Map) -> Result<Configuration, JoinError> {
     let is_knet = map.get("totem.transport").await?.is_none_or(|transport| transport == "knet");
     let device = section(map, "quorum.device.").await?;
     let has_device = map.get("quorum.device.model").await?.is_some_and(|model| !model.is_empty());
-    let mut hosts = Vec::new();
-    for position in &nodes {
-        let name = map.get(&format!("nodelist.node.{position}.name")).await?;
-        hosts.extend(name.or(map.get(&format!("nodelist.node.{position}.ring0_addr")).await?));
-    }
-    let mut loaded = BTreeMap::new();
-    for key in [map.keys("totem.").await?, map.keys("quorum.").await?, keys.clone()].concat() {
-        loaded.extend(map.get(&key).await?.map(|value| (key, value)));
-    }
     Ok(Configuration {
-        hosts,
-        loaded,
         nodes: nodes.len() as u64,
         knet_links: links.filter(|_| is_knet).collect(),
         written: section(map, "totem.").await?,

@@ -182,12 +182,10 @@ prop_compose! {
         let [.., send_join, timeout_ms, sync_timeout_ms, watchdog_ms, known_pause_ms] = times;
         let effective = [("token", token), ("consensus", consensus), ("send_join", send_join)];
         let configuration = Configuration {
-                hosts: Vec::new(),
             nodes,
             knet_links: (0..links).collect(),
             effective: effective.map(|(name, ms)| (name.to_owned(), ms)).into(),
             written: Default::default(),
-            loaded: Default::default(),
             quorum_device: flags[0].then_some(QuorumDevice { timeout_ms, sync_timeout_ms }),
         };
         let sample = Sample {

@@ -2,9 +2,11 @@
 //! Each command, interrupted after every action and run again, ends in the same cluster.
 
 use super::world::{Planner, World, creation, invitation, joining, new_host, specs};
+use crate::decide::facts::Survey;
 use crate::decide::pause::Pause;
-use crate::decide::plan::Action;
+use crate::decide::plan::{Action, Obstacles, Plan};
 use crate::decide::request::Request;
+use crate::decide::retime::{self, Retiming, TotemKey};
 use crate::decide::{create, join, links, prove, remove, whole};
 use corosync_conf::Conf;
 
@@ -201,4 +203,36 @@ fn an_administrators_stop_of_all_resources_outlasts_stop_and_start() {
     world.complete(&whole::stop);
     world.complete(&whole::start);
     assert_eq!((world.cib.pause, world.server), (Some(Pause::Foreign), None));
+}
+
+/// Halves the token on the way from the one in effect, as `systole tune` does.
+fn retiming(survey: &Survey) -> Result<Plan, Obstacles> {
+    let current_ms = survey.machines[0].facts.live.ring.as_ref().unwrap().timeout_ms("token");
+    let stage = |ms| [(TotemKey(None, "token"), ms), (TotemKey(Some(0), "knet_ping_interval"), 200)].into();
+    let stages = [1000, 500, 250].into_iter().filter(|ms| *ms <= current_ms).map(stage).collect();
+    retime::plan(&Retiming { stages, risk: String::new() }, survey)
+}
+
+#[test]
+fn timeouts_change_in_stages_on_all_nodes() {
+    let created = World::cluster(&creation("n1 n2 n3"));
+    for start in [created.clone(), in_other_style(created)] {
+        let conf = resumed_and_done(&start, &retiming).conf("n3");
+        assert_eq!(conf.value(&["totem"], "token"), Some("250"));
+        assert_eq!(conf.value(&["totem", "interface"], "knet_ping_interval"), Some("200"));
+    }
+}
+
+#[test]
+fn timeouts_do_not_change_beside_another_edit_or_after_a_lost_token() {
+    let mut world = World::cluster(&creation("n1 n2 n3"));
+    let (plan, mut live) = (world.plan(&retiming), world.survey().machines.remove(2).facts.live);
+    let (_, Action::Demand(goal)) = plan.steps[1].parts.last().unwrap() else { panic!("{plan:#?}") };
+    assert!(goal.is_reached(&live));
+    live.ring.as_mut().unwrap().token_losses += 1;
+    assert!(!goal.is_reached(&live));
+    for name in ["n1", "n2", "n3"] {
+        world.host(name).facts.conf = Some(world.conf(name).text().replace("sha256", "sha1"));
+    }
+    assert!(world.plan(&retiming).obstacles[0].contains("totem.crypto_hash that is not in effect"));
 }

@@ -144,7 +144,12 @@ impl World {
                 .entries()
                 .into_iter()
                 .flat_map(|it| it.addresses.into_keys().map(move |link| (it.id, link)));
+            let number = |(key, value): (&String, &String)| {
+                Some((key.strip_prefix("totem.")?.to_owned(), value.parse().ok()?))
+            };
             Ring {
+                effective: loaded.iter().filter_map(number).collect(),
+                token_losses: 0,
                 loaded,
                 connections: connections.filter(|(id, _)| members.contains(id)).collect(),
                 members,
@@ -210,6 +215,7 @@ impl World {
                 (host.facts.key_digest, host.facts.sbd, host.facts.conf) =
                     (key, sbd.clone(), Some(conf.clone()));
             }
+            Action::Linger { .. } => {}
             Action::Ask(request) => self.answer(name, request),
         }
         self.schedule();
