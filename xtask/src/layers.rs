@@ -109,7 +109,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "lifecycle",
         "agents ipc advice cib-client cluster compat corosync-conf diagnostics merge messages model output runtime \
-         scheduler xml",
+         scheduler witness-store xml",
     ),
     (
         "tune",

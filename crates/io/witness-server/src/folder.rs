@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `witness.crt`, `witness.key` | the certificate and its key |
 //! | `port` | where the server has last listened |
-//! | `clusters/NAME/key` | `systole-witness 1 DIGEST`, a line with the format's version and the SHA-256 digest of the cluster's key |
+//! | `clusters/NAME/key` | `systole-witness 1 DIGEST`, a line with the format's version and the SHA-256 digest of the cluster's key; while that changes, the digest of the next follows |
 //! | `clusters/NAME/records/RECORD` | such a line with the record's version in place of the digest, and then its bytes |
 
 use crate::records::Records;
@@ -121,8 +121,17 @@ impl Folder {
 
     /// The comparison's time can betray only the digest, from which a key of 244 random bits cannot be found.
     pub(crate) fn has_key(&self, name: &str, key: &str) -> io::Result<bool> {
-        let offered = digest(key);
-        Ok(load(&self.of_cluster(name)?.join("key"))?.is_some_and(|(known, _)| known == offered))
+        let (offered, file) = (digest(key), load(&self.of_cluster(name)?.join("key"))?);
+        Ok(file.is_some_and(|(known, next)| known == offered || next == offered.as_bytes()))
+    }
+
+    /// Leaves the cluster only `key` and `next`. Returns false if `key` is no longer one of its own.
+    pub(crate) fn set_keys(&self, name: &str, key: &str, next: Option<&str>) -> io::Result<bool> {
+        if !self.has_key(name, key)? {
+            return Ok(false);
+        }
+        let next = next.map(digest).unwrap_or_default();
+        store(&self.of_cluster(name)?.join("key"), &digest(key), next.as_bytes()).map(|()| true)
     }
 }
 

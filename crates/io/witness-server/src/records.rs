@@ -30,6 +30,7 @@ pub(crate) enum Outcome {
     Conflict,
     TooMany,
     Deleted,
+    KeysSet,
 }
 
 pub(crate) struct Records {

@@ -14,7 +14,7 @@ use std::io::{self, Write};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::task::spawn_blocking;
-use witness_store::wire::{MARK, PREFIX, RECORD_BYTES_MAX, is_name};
+use witness_store::wire::{KEY_BYTES_MIN, KEYS, MARK, PREFIX, RECORD_BYTES_MAX, is_name};
 
 /// A failed disk fails every request.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
@@ -34,6 +34,7 @@ pub(crate) struct Service {
 enum Refusal {
     Malformed,
     WrongKey,
+    WeakKey,
     TooOften,
     TooLarge,
     Disk(io::Error),
@@ -54,7 +55,7 @@ impl Service {
         match self.handle(request, pass).await {
             Ok(Outcome::Found { version, bytes }) => tagged(&version, bytes),
             Ok(Outcome::Written { version }) => tagged(&version, Vec::new()),
-            Ok(Outcome::Deleted) => response(StatusCode::NO_CONTENT, ""),
+            Ok(Outcome::Deleted | Outcome::KeysSet) => response(StatusCode::NO_CONTENT, ""),
             Ok(Outcome::Absent) => response(StatusCode::NOT_FOUND, "no such record"),
             Ok(Outcome::Conflict) => {
                 response(StatusCode::PRECONDITION_FAILED, "the record is not as expected")
@@ -73,6 +74,10 @@ impl Service {
             }
             // The same for an unknown name, so that strangers learn none.
             Err(Refusal::WrongKey) => last(StatusCode::FORBIDDEN, "the key is wrong, or has been revoked"),
+            Err(Refusal::WeakKey) => last(
+                StatusCode::UNPROCESSABLE_ENTITY,
+                format!("a key has at least {KEY_BYTES_MIN} letters and digits"),
+            ),
             Err(Refusal::TooLarge) => {
                 last(StatusCode::PAYLOAD_TOO_LARGE, format!("a record has at most {RECORD_BYTES_MAX} bytes"))
             }
@@ -90,13 +95,21 @@ impl Service {
         let (cluster, record) = names.map(|(a, b)| (a.to_owned(), b.to_owned())).ok_or(Refusal::Malformed)?;
         let key = request.headers().get(AUTHORIZATION).and_then(|value| value.to_str().ok());
         let key = key.and_then(|value| value.strip_prefix("Bearer ")).ok_or(Refusal::WrongKey)?.to_owned();
-        let (folder, name) = (self.folder.clone(), cluster.clone());
-        if !on_disk(move || folder.has_key(&name, &key)).await? {
+        let (folder, name, shown) = (self.folder.clone(), cluster.clone(), key.clone());
+        if !on_disk(move || folder.has_key(&name, &shown)).await? {
             return Err(Refusal::WrongKey);
         }
         pass.renew(&cluster);
         // Only now, or a stranger could use up the cluster's rate.
-        let records = self.charge(cluster)?;
+        let records = self.charge(cluster.clone())?;
+        if request.method() == Method::POST && record == KEYS {
+            let (next, folder) = (next_key(request.into_body()).await?, self.folder.clone());
+            // Under the lock, no request can bring back a key that another has just dropped.
+            let turn = records.lock_owned().await;
+            let is_set =
+                on_disk(move || folder.set_keys(&cluster, &key, next.as_deref()).inspect(|_| drop(turn)));
+            return if is_set.await? { Ok(Outcome::KeysSet) } else { Err(Refusal::WrongKey) };
+        }
         let operation = operation(request).await?;
         // The thread holds the lock, so it lasts even if the client hangs up.
         let mut records = records.lock_owned().await;
@@ -134,12 +147,24 @@ async fn operation(request: Request<Incoming>) -> Result<Operation, Refusal> {
         (&Method::PUT, None, Some("*")) => None,
         _ => return Err(Refusal::Malformed),
     };
+    Ok(Operation::Write { expected, bytes: content(body).await? })
+}
+
+async fn next_key(body: Incoming) -> Result<Option<String>, Refusal> {
+    match String::from_utf8(content(body).await?) {
+        Ok(key) if key.is_empty() => Ok(None),
+        Ok(key) if is_name(&key) && key.len() >= KEY_BYTES_MIN => Ok(Some(key)),
+        _ => Err(Refusal::WeakKey),
+    }
+}
+
+async fn content(body: Incoming) -> Result<Vec<u8>, Refusal> {
     if body.size_hint().lower() > RECORD_BYTES_MAX as u64 {
         return Err(Refusal::TooLarge);
     }
     // If the connection has broken instead, nobody reads the answer.
     let body = Limited::new(body, RECORD_BYTES_MAX).collect().await.map_err(|_| Refusal::TooLarge)?;
-    Ok(Operation::Write { expected, bytes: body.to_bytes().to_vec() })
+    Ok(body.to_bytes().to_vec())
 }
 
 fn response(status: StatusCode, body: impl Into<Bytes>) -> Response<Full<Bytes>> {

@@ -225,3 +225,25 @@ async fn format_1_is_read_and_a_later_one_is_left_alone() {
         assert_eq!([status(store.read().await), status(store.write(b"y", None).await)], [500, 500]);
     }
 }
+
+#[tokio::test]
+async fn a_cluster_changes_its_key_and_keeps_its_record() {
+    let witness = Witness::start();
+    let (old, other) = (witness.invite("shop"), witness.invite("mail"));
+    let [abandoned, new] = ["a", "b"].map(|letter| Place { secret: letter.repeat(64), ..old.clone() });
+    let version = open(&old).write(b"held", None).await.unwrap();
+    let record = Ok(Some((b"held".to_vec(), version)));
+    assert_eq!(status(open(&new).set_keys(None).await), 403);
+    assert_eq!(status(open(&old).set_keys(Some("short")).await), 422);
+    for next in [&abandoned, &new] {
+        open(&old).set_keys(Some(&next.secret)).await.unwrap();
+        assert_eq!([&open(&old).read().await, &open(next).read().await], [&record; 2]);
+    }
+    assert_eq!(status(open(&abandoned).read().await), 403);
+    assert_eq!(status(open(&Place { secret: new.secret.clone(), ..other.clone() }).read().await), 403);
+    for _ in 0..2 {
+        open(&new).set_keys(None).await.unwrap();
+        assert_eq!((status(open(&old).read().await), &open(&new).read().await), (403, &record));
+    }
+    assert_eq!(open(&other).read().await, Ok(None));
+}

@@ -138,6 +138,24 @@ impl Store {
         }
     }
 
+    /// Has our own server accept only this store's key, and `next` beside it. Repeating that changes nothing.
+    ///
+    /// # Errors
+    /// If it is a bucket, cannot be reached or refuses.
+    pub async fn set_keys(&mut self, next: Option<&str>) -> Result<(), Error> {
+        if self.address.kind() == Kind::Bucket {
+            return Err(Error::Invalid("a bucket's keys are made by its provider".into()));
+        }
+        let answer = self.call(Method::POST, None, next.unwrap_or_default().as_bytes()).await?;
+        match answer.status {
+            StatusCode::NO_CONTENT => Ok(()),
+            StatusCode::BAD_REQUEST => {
+                Err(Error::Unexpected("it cannot change a key, which needs Systole 0.5 there"))
+            }
+            _ => Err(self.refusal(&answer)),
+        }
+    }
+
     /// Shows on a scratch record that the store refuses a stale write and a second creation, and that one of racing writes wins.
     pub async fn prove(&mut self) -> Result<(), Error> {
         let scratch = self.address.scratch();
@@ -161,7 +179,9 @@ impl Store {
             match &mut self.backend {
                 Backend::Systole { authorization } => {
                     request.headers.insert(AUTHORIZATION, authorization.clone());
-                    let answer = self.link.send(&wire::target(&self.address), &request).await?;
+                    let target =
+                        if request.method == Method::POST { wire::keys_target } else { wire::target };
+                    let answer = self.link.send(&target(&self.address), &request).await?;
                     match answer.headers.contains_key(wire::MARK) {
                         true => Ok(answer),
                         false => Err(Error::Unexpected("the server is not that of Systole")),

@@ -3,6 +3,8 @@
 //!
 //! It is HTTP/1.1 over TLS: `GET`, `PUT` and `DELETE` of `/v1/NAME/RECORD`, with the cluster's key as a bearer token. A `PUT` needs
 //! `If-Match` or `If-None-Match: *` (RFC 9110, section 13). A refusal has its reason as plain text.
+//!
+//! A `POST` of `/v1/NAME/keys` leaves the cluster two keys: the one that it has shown, and the one in the body, if there is any.
 
 use crate::{Address, Error};
 use hyper::header::{HeaderName, HeaderValue};
@@ -12,6 +14,9 @@ pub const RECORD_BYTES_MAX: usize = 1024;
 pub const NAME_BYTES_MAX: usize = 100;
 const TAG_BYTES_MAX: usize = 200;
 pub const PREFIX: &str = "/v1";
+pub const KEYS: &str = "keys";
+/// 128 bits in hexadecimal.
+pub const KEY_BYTES_MIN: usize = 32;
 /// Every answer has this header, so that another server's 404 is not taken for a missing record.
 pub const MARK: HeaderName = HeaderName::from_static("systole-witness");
 /// Part of the name of each scratch record.
@@ -37,6 +42,11 @@ pub(crate) fn is_tag(tag: &str) -> bool {
 
 pub(crate) fn target(address: &Address) -> String {
     format!("{PREFIX}{}", address.url().path())
+}
+
+pub(crate) fn keys_target(address: &Address) -> String {
+    let (cluster, _record) = address.url().path().rsplit_once('/').unwrap_or_default();
+    format!("{PREFIX}{cluster}/{KEYS}")
 }
 
 pub(crate) fn authorization(key: &str) -> Result<HeaderValue, Error> {

@@ -6,10 +6,10 @@ use crate::course;
 use crate::decide::facts::Survey;
 use crate::decide::invitation::Invitation;
 use crate::decide::plan::Plan;
-use crate::decide::request::{File, Request};
+use crate::decide::request::{File, Request, Secret};
 use crate::decide::spec::{self, Spec};
 use crate::decide::timeouts::Platform;
-use crate::decide::{copy, create, join, links, prove, remove, whole};
+use crate::decide::{copy, create, join, keys, links, prove, remove, whole};
 use crate::fleet::Fleet;
 use clap::{Parser, ValueEnum};
 use diagnostics::Failure;
@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-const INVITATION_BYTES_MAX: u64 = 16 << 10;
+const SECRET_BYTES_MAX: u64 = 16 << 10;
 
 /// Create, prove, stop and start a cluster; change its nodes and links
 ///
@@ -33,6 +33,8 @@ const INVITATION_BYTES_MAX: u64 = 16 << 10;
 /// 'add NODE' and 'replace NODE' bring a machine into the running cluster, and prove it. 'remove NODE' takes one out.
 /// 'address NODE=ADDRESS...' changes addresses, and 'add-link NODE=ADDRESS...' gives Corosync another network. 'copy PATH...'
 /// copies files and folders from this machine to all nodes.
+///
+/// 'rotate-key corosync' and 'rotate-key witness' replace a key while the services run.
 ///
 /// A new node is written NODE, or NODE=ADDRESS,... with an address for each link. The nodes are reached by ssh under their
 /// names, as root or as a user who may use sudo without a password. Each subcommand shows its plan, and asks. If it is
@@ -78,6 +80,9 @@ struct Options {
     /// The link whose addresses change (with address; default 0)
     #[arg(long, value_name = "NUMBER")]
     link: Option<u8>,
+    /// Read a bucket's new key from this file, or from standard input for "-" (with rotate-key witness)
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
     /// The subcommand
     #[arg(value_name = "SUBCOMMAND")]
     subcommand: Option<Subcommand>,
@@ -98,6 +103,7 @@ enum Subcommand {
     Address,
     AddLink,
     Copy,
+    RotateKey,
 }
 
 impl Tool for Options {
@@ -117,6 +123,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let (plan, is_partial) = match subcommand {
         Subcommand::Create => (plan_creation(options, &mut fleet)?, false),
         Subcommand::Copy => plan_copy(options, &mut fleet)?,
+        Subcommand::RotateKey => (plan_rotation(options, &mut fleet)?, false),
         _ => (plan_change(subcommand, options, &mut fleet)?, false),
     };
     let code = course::run(plan, &mut fleet, options.consent, out)?;
@@ -138,6 +145,11 @@ impl Options {
             ("--overwrite", self.overwrite, matches!(subcommand, Create | Add | Replace)),
             ("--no-proof", self.no_proof, matches!(subcommand, Add | Replace)),
             ("--link", self.link.is_some(), subcommand == Address),
+            (
+                "--key-file",
+                self.key_file.is_some(),
+                subcommand == Subcommand::RotateKey && self.words == ["witness"],
+            ),
         ];
         match uses.into_iter().find(|(_, is_given, applies)| *is_given && !applies) {
             Some((name, ..)) => Err(Failure::usage(format_args!("{name} does not apply to this subcommand"))),
@@ -148,20 +160,46 @@ impl Options {
     /// The invitation has a key, so it is no argument: other users can read those.
     fn invitation(&self) -> Result<Option<Invitation>, Failure> {
         let Some(path) = &self.witness else { return Ok(None) };
-        let text = match path.to_str() {
-            Some("-") => std::io::read_to_string(std::io::stdin().take(INVITATION_BYTES_MAX)),
-            _ => std::fs::File::open(path)
-                .and_then(|file| std::io::read_to_string(file.take(INVITATION_BYTES_MAX))),
-        };
         // The path is not shown, since it may be the invitation itself.
         let unreadable = |why: &str| {
             Failure::new(ExitCode::NOINPUT, format_args!("--witness needs a file with the invitation: {why}"))
         };
-        let text = text.map_err(|error| unreadable(&diagnostics::os_error_text(&error)))?;
+        let text = read_secret(path).map_err(|error| unreadable(&diagnostics::os_error_text(&error)))?;
         Invitation::parse(&text)
             .map(Some)
             .ok_or_else(|| unreadable("expected a line that begins with echo, as invite prints it"))
     }
+
+    fn bucket_key(&self) -> Result<Option<Secret>, Failure> {
+        let Some(path) = &self.key_file else { return Ok(None) };
+        // The path is not shown, since it may be the key itself.
+        let unreadable = |why: &str| {
+            Failure::new(ExitCode::NOINPUT, format_args!("--key-file needs a file with the key: {why}"))
+        };
+        let text = read_secret(path).map_err(|error| unreadable(&diagnostics::os_error_text(&error)))?;
+        let key = text.lines().next().map(str::trim).filter(|line| line.contains(':'));
+        Ok(Some(Secret(
+            key.ok_or_else(|| unreadable("expected ACCESS_KEY_ID:SECRET_ACCESS_KEY"))?.to_owned(),
+        )))
+    }
+}
+
+fn read_secret(path: &Path) -> std::io::Result<String> {
+    match path.to_str() {
+        Some("-") => std::io::read_to_string(std::io::stdin().take(SECRET_BYTES_MAX)),
+        _ => std::io::read_to_string(std::fs::File::open(path)?.take(SECRET_BYTES_MAX)),
+    }
+}
+
+fn plan_rotation(options: &Options, fleet: &mut Fleet) -> Result<Plan, Failure> {
+    let key = options.bucket_key()?;
+    let mut survey = || fleet.survey_cluster(options.via.as_ref(), &[]);
+    let plan = match &Vec::from_iter(options.words.iter().map(String::as_str))[..] {
+        ["corosync"] => keys::corosync(&survey()?),
+        ["witness"] => keys::witness(key, &survey()?),
+        _ => return Err(Failure::usage("expected whose key is to change: corosync or witness")),
+    };
+    Ok(plan.unwrap_or_else(Plan::refused))
 }
 
 fn names(specs: &[Spec]) -> Vec<NodeName> {

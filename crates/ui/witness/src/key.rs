@@ -4,6 +4,7 @@
 use diagnostics::Failure;
 use model::ExitCode;
 use model::witness::Place;
+use nix::sys::termios::{self, LocalFlags, SetArg, SpecialCharacterIndices};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, IsTerminal, Read, Write};
 use std::path::{Path, PathBuf};
@@ -90,9 +91,22 @@ fn from_environment(kind: Kind) -> Result<String, Failure> {
     }
 }
 
+/// The terminal shows nothing of the key. It sends no signal meanwhile, which would leave it so: Ctrl-C ends the line instead.
 fn ask() -> io::Result<String> {
-    write!(io::stderr(), "Key (shown as you type): ")?;
-    first_line(io::stdin())
+    let usual = termios::tcgetattr(io::stdin())?;
+    let mut hidden = usual.clone();
+    let interrupt = usual.control_chars[SpecialCharacterIndices::VINTR as usize];
+    hidden.local_flags.remove(LocalFlags::ECHO | LocalFlags::ISIG);
+    hidden.control_chars[SpecialCharacterIndices::VEOL as usize] = interrupt;
+    termios::tcsetattr(io::stdin(), SetArg::TCSANOW, &hidden)?;
+    let mut line = [0; KEY_BYTES_MAX as usize + 1];
+    let length = write!(io::stderr(), "Key (not shown): ").and_then(|()| io::stdin().read(&mut line));
+    termios::tcsetattr(io::stdin(), SetArg::TCSAFLUSH, &usual)?;
+    writeln!(io::stderr())?;
+    match &line[..length?] {
+        [.., last] if *last == interrupt => Err(io::Error::other("interrupted")),
+        line => first_line(line),
+    }
 }
 
 fn first_line(source: impl Read) -> io::Result<String> {

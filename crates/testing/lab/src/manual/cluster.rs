@@ -30,6 +30,7 @@ const REPLACE: &str = "Replace a machine";
 const ADD_LINK: &str = "Add a link";
 const ADDRESS: &str = "Change an address";
 const COPY: &str = "Copy a file";
+const KEY: &str = "Change a key";
 
 const NODES: [&str; 3] = ["node1", "node2", "node3"];
 /// The page's packages that do not depend on Systole's. The storm has the same layer.
@@ -166,7 +167,8 @@ mod tests {
                 REPLACE,
                 ADD_LINK,
                 ADDRESS,
-                COPY
+                COPY,
+                KEY
             ]
         );
         let others = page.packages().into_iter().filter(|name| !name.starts_with("./") && *name != "crmsh");

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Examines this machine.
 
-use super::{files, programs, ring, units};
+use super::{files, keys, programs, ring, units};
 use crate::decide::facts::{Facts, Live, Watchdog};
+use crate::decide::keys::next_key_file;
 use crate::decide::request::digest;
 use crate::decide::timeouts::Platform;
 use crate::decide::view::{View, has_resources};
@@ -21,6 +22,8 @@ pub fn all(nodes: &[NodeName], hosts: &[String], paths: &[String]) -> Result<Fac
     let conf = files::read_text(FILE, FILE_BYTES_MAX)?;
     let parsed = conf.as_deref().map(Conf::new);
     let key = files::read(parsed.as_ref().map_or(KEY_FILE, Conf::key_file), FILE_BYTES_MAX)?;
+    let next_key =
+        parsed.as_ref().map_or(Ok(None), |conf| files::read(&next_key_file(conf), FILE_BYTES_MAX))?;
     let own_hosts = parsed.iter().flat_map(Conf::entries).flat_map(|entry| entry.addresses.into_values());
     let hosts = BTreeSet::from_iter(
         hosts.iter().cloned().chain(own_hosts).chain(nodes.iter().map(NodeName::to_string)),
@@ -45,6 +48,7 @@ pub fn all(nodes: &[NodeName], hosts: &[String], paths: &[String]) -> Result<Fac
         missing_paths: paths.iter().filter(|path| !Path::new(path).exists()).cloned().collect(),
         watchdog: watchdog(&host),
         key_digest: key.as_deref().map(digest),
+        next_key_digest: next_key.as_deref().map(digest),
         has_stored_resources: live.view.as_ref().is_some_and(|view| view.has_resources)
             || has_stored_resources()?,
         starts_at_boot: units::is_enabled("pacemaker"),
@@ -60,7 +64,7 @@ pub fn all(nodes: &[NodeName], hosts: &[String], paths: &[String]) -> Result<Fac
 }
 
 pub fn live(strangers: &[NodeName]) -> Live {
-    Live { ring: ring::read(), view: view(strangers).ok() }
+    Live { ring: ring::read(), view: view(strangers).ok(), stored_witness_key: keys::stored_witness_key() }
 }
 
 pub fn view(strangers: &[NodeName]) -> Result<View, String> {

@@ -52,13 +52,24 @@ pub fn read_text(path: &str, limit: u64) -> Result<Option<String>, String> {
     Ok(read(path, limit)?.map(|bytes| model::encoding::lossy(&bytes)))
 }
 
+pub fn random(length: usize) -> Result<Vec<u8>, String> {
+    let mut bytes = vec![0; length];
+    let read = fs::File::open("/dev/urandom").and_then(|mut source| source.read_exact(&mut bytes));
+    read.map(|()| bytes).map_err(|error| format!("cannot make a key: {error}"))
+}
+
+/// Returns an empty one if the file is missing.
+pub fn conf() -> Result<Conf, String> {
+    Ok(Conf::new(read_text(FILE, corosync_conf::FILE_BYTES_MAX)?.unwrap_or_default()))
+}
+
 /// The path at which pcs and crmsh look on this distribution.
 pub fn sbd_file() -> &'static str {
     let usual = sbd::FILES[usize::from(!Path::new("/etc/debian_version").exists())];
     sbd::FILES.into_iter().find(|path| Path::new(path).exists()).unwrap_or(usual)
 }
 
-fn describe(path: &Path) -> Result<File, String> {
+pub(super) fn describe(path: &Path) -> Result<File, String> {
     let text = path.to_str().ok_or_else(|| format!("{} is not named in UTF-8", path.display()))?;
     let unreadable = |error| format!("cannot read {text}: {error}");
     let about = fs::metadata(path).map_err(unreadable)?;
@@ -138,7 +149,7 @@ pub fn stamp(path: &str) -> Result<Option<Stamp>, String> {
 }
 
 pub fn shared() -> Result<Vec<File>, String> {
-    let conf = Conf::new(read_text(FILE, corosync_conf::FILE_BYTES_MAX)?.unwrap_or_default());
+    let conf = conf()?;
     let mut files = Vec::new();
     for path in SHARED.into_iter().chain([conf.key_file()]).map(Path::new).filter(|path| path.exists()) {
         files.extend(with_folders(path)?);

@@ -9,6 +9,7 @@ mod facts;
 pub(crate) mod files;
 mod join;
 pub(crate) mod journal;
+mod keys;
 mod orders;
 mod programs;
 mod ring;
@@ -138,6 +139,11 @@ impl Agent {
             Request::Retire => reply(units::retire().map(drop)),
             Request::Configure(conf) => reply(files::write_conf(&conf)),
             Request::Reload => reply(units::reload()),
+            Request::NextKey => reply(keys::next()),
+            Request::SwitchKey => reply(keys::switch()),
+            Request::DropNextKey => reply(keys::drop_next()),
+            Request::ChangeWitnessKey(given) => reply(keys::change_witness_key(given)),
+            Request::RetireWitnessKey => reply(keys::retire_witness_key()),
             Request::StartCorosync { has_quorum_device } => reply(units::start_corosync(has_quorum_device)),
             Request::ExpectJoin(join) => {
                 self.joining = Some(join);

@@ -4,6 +4,7 @@
 use super::Fault;
 use super::files::{self, DEVICE_CERTIFICATES, SECRETS};
 use super::programs::{run, succeeds};
+use crate::decide::keys::next_key_file;
 use crate::decide::plan::RELOAD_HINT;
 use crate::decide::request::{FILE_BYTES_MAX, FORMER, File};
 use corosync_conf::{FILE, KEY_FILE};
@@ -134,7 +135,9 @@ fn enable_sbd() -> Result<(), Fault> {
 pub fn retire() -> Result<PathBuf, Fault> {
     stop_corosync()?;
     disable(&SBD_UNITS)?;
-    let whole = [FILE, KEY_FILE, files::REMOTE_KEY, SECRETS, DEVICE_CERTIFICATES].map(PathBuf::from);
+    let next_key = next_key_file(&files::conf()?);
+    let whole =
+        [FILE, KEY_FILE, &next_key, files::REMOTE_KEY, SECRETS, DEVICE_CERTIFICATES].map(PathBuf::from);
     let contents =
         STATE_FOLDERS.iter().filter_map(|folder| std::fs::read_dir(folder).ok()).flatten().flatten();
     let paths = whole

@@ -31,6 +31,9 @@ pub struct Facts {
     pub conf: Option<String>,
     /// The SHA-256 of Corosync's key.
     pub key_digest: Option<String>,
+    /// The same for a key that is about to replace that.
+    #[serde(default)]
+    pub next_key_digest: Option<String>,
     /// Whether the CIB on its disk has resources.
     pub has_stored_resources: bool,
     pub starts_at_boot: bool,
@@ -76,6 +79,9 @@ struct DriverFields {
 pub struct Live {
     pub ring: Option<Ring>,
     pub view: Option<View>,
+    /// The SHA-256 of the witness's key on the arbiter's disk; `None` if it uses no witness.
+    #[serde(default)]
+    pub stored_witness_key: Option<String>,
 }
 
 /// Corosync's state.

@@ -121,6 +121,31 @@ impl<'s> Members<'s> {
         keys: &BTreeSet<String>,
         without_change: impl Fn(&Conf) -> Conf,
     ) -> Obstacles {
+        let mut obstacles = self.check_confs(keys, without_change);
+        let (first, mut all) = (self.first(), self.machines.iter());
+        // A reload also reads the key.
+        if all.clone().any(|it| it.facts.next_key_digest.is_some()) {
+            obstacles.push(
+                "a change of Corosync's key was interrupted: first run: systole cluster rotate-key corosync"
+                    .to_owned(),
+            );
+        } else if let Some(other) = all.find(|it| it.facts.key_digest != first.facts.key_digest) {
+            obstacles.push(format!(
+                "{} and {} have different keys: on the node with the right one, run: systole cluster copy {}",
+                first.name,
+                other.name,
+                self.conf.key_file()
+            ));
+        }
+        obstacles
+    }
+
+    /// Demands that a reload changes nothing but the key.
+    pub fn check_reloadable(&self) -> Obstacles {
+        self.check_confs(&BTreeSet::new(), Conf::clone)
+    }
+
+    fn check_confs(&self, keys: &BTreeSet<String>, without_change: impl Fn(&Conf) -> Conf) -> Obstacles {
         let (mut obstacles, common) = (Vec::new(), without_change(&self.conf));
         for Machine { name, facts, .. } in self.machines.iter().copied() {
             let (Some(text), Some(ring)) = (&facts.conf, &facts.live.ring) else {

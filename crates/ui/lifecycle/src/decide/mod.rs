@@ -6,6 +6,7 @@ pub mod create;
 pub mod facts;
 pub mod invitation;
 pub mod join;
+pub mod keys;
 pub mod links;
 mod members;
 mod newcomers;

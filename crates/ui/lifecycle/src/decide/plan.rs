@@ -125,6 +125,15 @@ pub enum Action {
     Linger {
         ms: u64,
     },
+    /// Writes the next key for Corosync: that of a node, or else a new one.
+    StageKey {
+        source: Option<NodeName>,
+        path: String,
+    },
+    /// Awaits [`Goal::WitnessKey`] for the key in one node's CIB. Another's may not show the last change yet.
+    AwaitWitnessKey {
+        of: NodeName,
+    },
     /// `Request::Install` with the shared files of a node; without one, with the new keys of this run.
     Install {
         source: Option<NodeName>,
@@ -152,6 +161,8 @@ pub enum Goal {
     Online(Vec<NodeName>),
     /// The witness would decide a split between these nodes.
     WitnessReady(Vec<NodeName>),
+    /// The arbiter uses no key but the one with this digest.
+    WitnessKey(Option<String>),
     /// Like `Online`, for the IDs of nodes that need not boot first.
     Joined(Vec<u32>),
     /// No resource is active but fence devices.
@@ -185,6 +196,9 @@ impl Goal {
                 view.is_some_and(|view| view.is_quorate && names.iter().all(|it| view.is_online(it)))
             }
             Goal::WitnessReady(names) => view.is_some_and(|view| view.is_witness_ready(names)),
+            Goal::WitnessKey(wanted) => {
+                live.stored_witness_key.is_none() || live.stored_witness_key == *wanted
+            }
             Goal::Joined(ids) => {
                 view.is_some_and(|view| view.is_quorate && ids.iter().all(|id| view.has_joined(*id)))
             }
@@ -208,6 +222,9 @@ impl Goal {
     pub fn failure(&self, live: &Live) -> String {
         let view = live.view.as_ref();
         match self {
+            Goal::WitnessKey(_) => {
+                "the arbiter has not taken the witness's key; see systole witness".to_owned()
+            }
             Goal::Joined(_) => {
                 "the nodes have not all joined a cluster with quorum; see systole status".to_owned()
             }

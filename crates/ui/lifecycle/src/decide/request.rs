@@ -53,6 +53,11 @@ pub enum Request {
     /// Writes corosync.conf, if Corosync accepts it.
     Configure(String),
     Reload,
+    /// Answers with the `File` that is to replace Corosync's key.
+    NextKey,
+    /// Replaces Corosync's key with that file's content.
+    SwitchKey,
+    DropNextKey,
     StartCorosync {
         has_quorum_device: bool,
     },
@@ -82,6 +87,10 @@ pub enum Request {
     TestWitness(Option<Invitation>),
     AddWitness(Invitation),
     ReplaceWitness(Invitation),
+    /// Tests a key for the cluster's witness, and makes it the cluster's. Without one, it makes a key, and has the witness accept that.
+    ChangeWitnessKey(Option<Secret>),
+    /// Has the witness accept only the cluster's present key.
+    RetireWitnessKey,
     /// Empties a node, and keeps it in standby.
     Hold(NodeName, Purpose),
     /// Ends a standby that `Hold` has begun.
@@ -99,6 +108,15 @@ pub enum Request {
     },
     /// Carries out steps in a unit that outlives the session.
     Detach(Vec<Step>),
+}
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub struct Secret(pub String);
+
+impl std::fmt::Debug for Secret {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.write_str(model::secret::MASK)
+    }
 }
 
 /// The start of a machine that joins a running cluster.

@@ -50,6 +50,14 @@ impl<'s> Roster<'s> {
         self.nodes.iter().map(|(_, machine)| *machine)
     }
 
+    /// Returns their names. It leaves out none if that would be all.
+    pub fn leave_out(&mut self, is_chosen: impl Fn(u32, &Machine) -> bool) -> Vec<NodeName> {
+        let names =
+            Some(self.names(is_chosen)).filter(|names| names.len() < self.nodes.len()).unwrap_or_default();
+        self.nodes.retain(|(_, it)| !names.contains(&it.name));
+        names
+    }
+
     pub fn first(&self) -> &'s Machine {
         self.nodes[0].1
     }

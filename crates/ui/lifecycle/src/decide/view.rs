@@ -2,12 +2,13 @@
 //! The part of the CIB that the plans depend on.
 
 use super::pause::Pause;
+use super::request::digest;
 use advice::health::{ProblemKind, Subject, health};
 use advice::rehearse::{self, proof};
 use model::lease::{self, Standing};
 use model::options::cluster::{FENCING_ENABLED, WITNESS};
 use model::proof::WATCHDOG_MACHINE_ATTRIBUTE;
-use model::witness::{Condition, REPORT_ATTRIBUTE, Report};
+use model::witness::{Condition, Place, REPORT_ATTRIBUTE, Report};
 use model::{NodeName, WallTime};
 use scheduler::NodeKind;
 use serde::{Deserialize, Serialize};
@@ -46,6 +47,11 @@ pub struct View {
     #[serde(default)]
     pub has_pending_timeout: bool,
     pub has_witness: bool,
+    #[serde(default)]
+    pub is_witness_bucket: bool,
+    /// The SHA-256 of the witness's key.
+    #[serde(default)]
+    pub witness_key: Option<String>,
     /// The ID of an active resource that runs DLM.
     #[serde(default)]
     pub dlm: Option<String>,
@@ -127,7 +133,10 @@ impl View {
         }
         let active = cluster.resources.iter().filter(|it| !it.state.fence_device && it.agent.is_some());
         let remote = cluster.nodes.iter().filter(|node| node.kind != NodeKind::Cluster);
+        let place = witness_place(&cluster);
         View {
+            is_witness_bucket: place.as_ref().is_some_and(Place::is_bucket),
+            witness_key: place.map(|place| digest(place.secret.as_bytes())),
             pause: Pause::of(&cluster),
             active: active.filter(|it| !it.state.active_on.is_empty()).map(|it| it.id.to_string()).collect(),
             left_on_remote_nodes: remote.flat_map(|node| Node::of(node, &cluster).left_running).collect(),
@@ -246,6 +255,10 @@ fn problems(cluster: &scheduler::Cluster, nodes: &BTreeMap<NodeName, Node>) -> V
     all.filter(|it| matches!(it.subject, Subject::Resource(_)) && it.kind != ProblemKind::InTransition)
         .map(|problem| problem.to_string())
         .collect()
+}
+
+pub fn witness_place(cluster: &scheduler::Cluster) -> Option<Place> {
+    Place::read(|name| cluster.options.values.get(name).map(|value| &**value))
 }
 
 pub fn has_resources(cib: &Element) -> bool {

@@ -133,7 +133,7 @@ fn check_start(roster: &Roster<'_>, plan: &mut Plan) {
                 "{FILE} on {name} differs from that on {other}: on the node with the right one, run: systole cluster copy {FILE}"
             )),
             Some(_) if machine.facts.key_digest != pattern.facts.key_digest => {
-                Some(format!("{name} and {other} have different keys for Corosync"))
+                Some(format!("{name} and {other} have different keys for Corosync: to give all nodes a new one, run: systole cluster rotate-key corosync"))
             }
             Some(_) => None,
         });

@@ -2,14 +2,13 @@
 //! Carries out a step.
 
 use super::{Fleet, POLL_INTERVAL};
-use crate::agent::files::REMOTE_KEY;
+use crate::agent::files::{self, REMOTE_KEY};
 use crate::decide::facts::Live;
 use crate::decide::plan::{Action, Goal, Step};
 use crate::decide::request::{File, Request};
 use corosync_conf::KEY_FILE;
 use diagnostics::Failure;
 use model::{ExitCode, NodeName};
-use std::io::Read as _;
 use std::time::{Duration, Instant};
 
 /// The size of both keys that pcs makes.
@@ -37,6 +36,18 @@ impl Fleet {
                 Action::Linger { ms } => {
                     std::thread::sleep(Duration::from_millis(*ms));
                     continue;
+                }
+                Action::AwaitWitnessKey { of } => {
+                    let view = self.ask::<Live>(of, &Request::Live)?.view;
+                    let goal = Goal::WitnessKey(view.and_then(|view| view.witness_key));
+                    nodes.iter().try_for_each(|node| self.wait(node, &goal, RING_TIMEOUT))?;
+                    continue;
+                }
+                Action::StageKey { source: Some(node), .. } => {
+                    Request::Write(vec![self.ask(node, &Request::NextKey)?])
+                }
+                Action::StageKey { source: None, path } => {
+                    Request::Write(vec![File::of_root(path, "root", 0o400, Some(new_key()?))])
                 }
                 Action::Install { source, sbd, conf } => Request::Install {
                     files: self.shared_files(source.as_ref())?,
@@ -81,22 +92,20 @@ impl Fleet {
         if let Some(node) = source {
             return self.ask(node, &Request::SharedFiles);
         }
-        let keys = self.new_keys.take().map_or_else(new_keys, Ok);
-        let keys = keys
-            .map_err(|error| Failure::new(ExitCode::OSERR, format_args!("cannot make the keys: {error}")))?;
+        let keys = self.new_keys.take().map_or_else(new_keys, Ok)?;
         Ok(self.new_keys.insert(keys).clone())
     }
 }
 
-fn new_keys() -> std::io::Result<Vec<File>> {
-    let key = || {
-        let mut key = vec![0; KEY_BYTES];
-        std::fs::File::open("/dev/urandom")?.read_exact(&mut key).map(|()| Some(key))
-    };
+fn new_key() -> Result<Vec<u8>, Failure> {
+    files::random(KEY_BYTES).map_err(|text| Failure::new(ExitCode::OSERR, text))
+}
+
+fn new_keys() -> Result<Vec<File>, Failure> {
     Ok(vec![
         File::of_root("/etc/corosync", "root", 0o755, None),
-        File::of_root(KEY_FILE, "root", 0o400, key()?),
+        File::of_root(KEY_FILE, "root", 0o400, Some(new_key()?)),
         File::of_root("/etc/pacemaker", "root", 0o755, None),
-        File::of_root(REMOTE_KEY, "haclient", 0o640, key()?),
+        File::of_root(REMOTE_KEY, "haclient", 0o640, Some(new_key()?)),
     ])
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The page's changes of a running cluster. None may reset a node or restart the site, unless it says so.
 
-use super::{ADD, ADD_LINK, ADDRESS, COPY, REMOVE, STOP, enter, expect, save_site};
+use super::{ADD, ADD_LINK, ADDRESS, COPY, KEY, REMOVE, STOP, enter, expect, save_site};
 use crate::manual::site::Site;
 use crate::manual::until_online;
 use anyhow::{Result, ensure};
@@ -16,6 +16,18 @@ pub fn restart(site: &mut Site) -> Result<()> {
     site.server()?;
     expect(site, "node2", "start", 0, "Nothing to do")?;
     site.expect_since(&before, &[], 1)
+}
+
+/// Changes Corosync's key.
+pub fn rotate_key(site: &mut Site) -> Result<()> {
+    const DIGESTS: &str = "cat /etc/corosync/authkey* | sha256sum";
+    site.server()?;
+    let (before, ring, old) = (site.tally()?, site.run("node1", RING)?, site.run("node1", DIGESTS)?);
+    enter(site, KEY)?;
+    let new = site.run("node1", DIGESTS)?;
+    ensure!(new != old && site.run("node3", DIGESTS)? == new, "the nodes do not have one new key");
+    ensure!(site.run("node1", RING)? == ring, "Corosync has formed a new ring");
+    site.expect_since(&before, &[], 0)
 }
 
 /// Adds node3 to two servers.

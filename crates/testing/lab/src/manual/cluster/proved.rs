@@ -36,6 +36,9 @@ pub fn three(site: &mut Site) -> Result<String> {
     until_leased(site)?;
     changes::restart(site).context("stopping and starting")?;
     until_leased(site)?;
+    // A node that boots can join only if the new key is in effect.
+    changes::rotate_key(site).context("changing the key")?;
+    until_leased(site)?;
     pull_cord(site, "node2")?;
     broken_device(site).context("a broken device before a watchdog")?;
     Ok(format!("3 commands: created in {} s, proved after {} s", created.as_secs(), proved.as_secs()))

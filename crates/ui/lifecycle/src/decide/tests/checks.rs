@@ -7,7 +7,7 @@ use crate::decide::plan::{Action, Goal, Plan};
 use crate::decide::request::{File, Request};
 use crate::decide::timeouts::Platform;
 use crate::decide::view::Presence;
-use crate::decide::{copy, create, join, links, prove, remove, whole};
+use crate::decide::{copy, create, join, keys, links, prove, remove, whole};
 
 type Edit = fn(&mut Facts);
 
@@ -308,4 +308,31 @@ fn a_start_names_the_service_that_does_not_run() {
     assert!(
         !Goal::Serving.is_reached(&live) && Goal::Serving.failure(&live).contains("web has failed on n1")
     );
+}
+
+#[test]
+fn corosyncs_key_changes_only_if_every_node_can_follow() {
+    assert_has(
+        &keys::corosync(&without(three().survey(), &["n3"])).unwrap().obstacles,
+        "could not join again",
+    );
+    let cases: [(Edit, &str); 4] = [
+        (|it| it.key_digest = Some("by hand".into()), "have different keys"),
+        (|it| it.key_digest = None, "n2 lacks the cluster's files"),
+        (|it| it.corosync_version = Some("3.0.4".into()), "cannot change its key while it runs"),
+        (|it| it.version = "0.4.0".into(), "upgrade it first"),
+    ];
+    for (edit, text) in cases {
+        let mut world = three();
+        edit(&mut world.host("n2").facts);
+        assert_has(&world.plan(&keys::corosync).obstacles, text);
+    }
+    for (new, text) in [("crypto_hash: none", "uses no key"), ("crypto_hash: sha1\nkey: sesame", "itself")] {
+        let mut world = three();
+        for name in ["n1", "n2", "n3"] {
+            world.host(name).facts.conf = Some(world.conf(name).text().replace("crypto_hash: sha256", new));
+        }
+        assert_has(&world.plan(&keys::corosync).obstacles, text);
+    }
+    assert_has(&three().plan(&|survey| keys::witness(None, survey)).obstacles, "has no witness");
 }

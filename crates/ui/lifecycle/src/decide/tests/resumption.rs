@@ -5,9 +5,9 @@ use super::world::{Planner, World, creation, invitation, joining, new_host, spec
 use crate::decide::facts::Survey;
 use crate::decide::pause::Pause;
 use crate::decide::plan::{Action, Obstacles, Plan};
-use crate::decide::request::Request;
+use crate::decide::request::{Request, Secret};
 use crate::decide::retime::{self, Retiming, TotemKey};
-use crate::decide::{create, join, links, prove, remove, whole};
+use crate::decide::{create, join, keys, links, prove, remove, whole};
 use corosync_conf::Conf;
 
 /// Returns the cluster of an undisturbed run.
@@ -235,4 +235,61 @@ fn timeouts_do_not_change_beside_another_edit_or_after_a_lost_token() {
         world.host(name).facts.conf = Some(world.conf(name).text().replace("sha256", "sha1"));
     }
     assert!(world.plan(&retiming).obstacles[0].contains("totem.crypto_hash that is not in effect"));
+}
+
+#[test]
+fn corosyncs_key_changes_on_running_and_on_stopped_nodes() {
+    let running = World::cluster(&creation("n1 n2 n3"));
+    let (mut stopped, mut partly) = (running.clone(), running.clone());
+    stopped.complete(&whole::stop);
+    *partly.host("n3") = stopped.host("n3").clone();
+    for mut start in [running, partly, stopped] {
+        let mut world = resumed(&start, &keys::corosync);
+        assert_ne!(world.host("n1").facts.key_digest, start.host("n1").facts.key_digest);
+        assert_eq!(world.starts, start.starts);
+        world.complete(&whole::start);
+    }
+}
+
+#[test]
+fn no_other_command_reloads_half_a_change_of_the_key() {
+    let running = World::cluster(&creation("n1 n2 n3"));
+    for limit in 0..running.clone().complete(&keys::corosync) {
+        let mut world = running.clone();
+        world.run(&keys::corosync, limit);
+        match &world.plan(&retiming).obstacles[..] {
+            [] => assert_eq!(world.host("n1").facts.key_digest, running.hosts[&"n1".into()].facts.key_digest),
+            [obstacle] => assert!(obstacle.contains("rotate-key corosync")),
+            others => panic!("{others:?}"),
+        }
+        // A blackout may leave the nodes with different keys.
+        world.hosts.values_mut().for_each(|host| (host.loaded, host.runs_pacemaker) = (None, false));
+        world.complete(&keys::corosync);
+        world.complete(&whole::start);
+        assert_eq!(world.essence(), running.clone().essence(), "after {limit} actions");
+    }
+}
+
+#[test]
+fn a_node_that_is_lost_during_a_change_of_the_key_is_replaced_after_it() {
+    let mut world = World::cluster(&creation("n1 n2 n3"));
+    world.host("n1").facts.next_key_digest = Some("next".into());
+    *world.host("n3") = new_host(3);
+    assert!(world.plan(&keys::corosync).warnings[0].contains("n3 does not get the new key"));
+    world.complete(&keys::corosync);
+    world.complete(&|survey| join::replace(&joining("n3"), survey));
+    assert!(world.host("n3").runs_pacemaker);
+}
+
+#[test]
+fn the_witness_accepts_every_key_that_is_in_use_and_at_last_only_the_new_one() {
+    let [_, mut start] = running_clusters();
+    (start.cib.witness_key, start.witness_keys) = (Some("old".into()), vec!["old".into()]);
+    ["n1", "n2"].iter().for_each(|name| start.host(name).witness_key = Some("old".into()));
+    let world = resumed(&start, &|survey| keys::witness(None, survey));
+    assert!(world.witness_keys.len() == 1 && world.witness_keys != ["old"]);
+    start.cib.is_witness_bucket = true;
+    assert!(start.plan(&|survey| keys::witness(None, survey)).obstacles[0].contains("--key-file"));
+    let mut world = resumed(&start, &|survey| keys::witness(Some(Secret("id:new".into())), survey));
+    assert_eq!(world.host("n2").witness_key.as_deref(), Some("id:new"));
 }

@@ -22,6 +22,10 @@ pub struct Host {
     pub facts: Facts,
     /// The file that its Corosync has loaded.
     pub loaded: Option<Conf>,
+    /// The key that its Corosync has loaded.
+    pub ring_key: Option<String>,
+    /// The key that its arbiter has stored.
+    pub witness_key: Option<String>,
     pub runs_pacemaker: bool,
 }
 
@@ -30,6 +34,8 @@ pub struct World {
     pub hosts: BTreeMap<NodeName, Host>,
     pub cib: View,
     pub is_witness_dead: bool,
+    /// The keys that the witness accepts.
+    pub witness_keys: Vec<String>,
     /// The node on which the one service runs.
     pub server: Option<NodeName>,
     /// The number of its starts.
@@ -76,7 +82,7 @@ pub fn new_host(number: u8) -> Host {
         conf: Some("nodelist {\nnode {\nring0_addr: 127.0.0.1\nnodeid: 1\n}\n}\n".into()),
         ..Facts::default()
     };
-    Host { facts, loaded: None, runs_pacemaker: false }
+    Host { facts, loaded: None, ring_key: None, witness_key: None, runs_pacemaker: false }
 }
 
 impl World {
@@ -95,6 +101,7 @@ impl World {
             },
             hosts,
             is_witness_dead: false,
+            witness_keys: Vec::new(),
             server: None,
             starts: 0,
             runs: 0,
@@ -168,7 +175,8 @@ impl World {
                 _ => node.presence,
             };
         }
-        Live { ring, view: self.hosts[name].runs_pacemaker.then_some(view) }
+        let host = &self.hosts[name];
+        Live { ring, view: host.runs_pacemaker.then_some(view), stored_witness_key: host.witness_key.clone() }
     }
 
     pub fn survey(&self) -> Survey {
@@ -216,9 +224,23 @@ impl World {
                     (key, sbd.clone(), Some(conf.clone()));
             }
             Action::Linger { .. } => {}
+            Action::StageKey { source, .. } => {
+                let own = Some(format!("next {}", self.runs));
+                self.host(name).facts.next_key_digest =
+                    source.as_ref().map_or(own, |it| self.hosts[it].facts.next_key_digest.clone());
+            }
+            // The arbiters are as slow as they can be.
+            Action::AwaitWitnessKey { .. } => self.host(name).witness_key = self.cib.witness_key.clone(),
             Action::Ask(request) => self.answer(name, request),
         }
         self.schedule();
+        for key in self.hosts.values().map(|host| &host.witness_key).chain([&self.cib.witness_key]).flatten()
+        {
+            assert!(
+                self.witness_keys.contains(key),
+                "the witness refuses a key that is in use after {action:?}"
+            );
+        }
     }
 
     /// Leaves the service where it is if it may run there, and otherwise starts it on the first node that may.
@@ -244,6 +266,11 @@ impl World {
     fn answer(&mut self, name: &NodeName, request: &Request) {
         match request {
             Request::Configure(text) => self.host(name).facts.conf = Some(text.clone()),
+            Request::SwitchKey => {
+                let facts = &mut self.host(name).facts;
+                facts.key_digest = Some(facts.next_key_digest.clone().unwrap());
+            }
+            Request::DropNextKey => self.host(name).facts.next_key_digest = None,
             Request::StartCorosync { .. } => self.start_corosync(name),
             Request::ExpectJoin(_) => assert!(self.hosts[name].facts.conf.is_some()),
             Request::StartPacemaker { at_boot } => {
@@ -277,13 +304,9 @@ impl World {
     fn start_corosync(&mut self, name: &NodeName) {
         let (conf, key) = (self.conf(name), self.hosts[name].facts.key_digest.clone());
         for other in self.hosts.values().filter(|it| it.loaded.is_some()) {
-            assert_eq!(
-                (other.loaded.as_ref(), &other.facts.key_digest),
-                (Some(&conf), &key),
-                "{name} cannot join"
-            );
+            assert_eq!((other.loaded.as_ref(), &other.ring_key), (Some(&conf), &key), "{name} cannot join");
         }
-        self.host(name).loaded = Some(conf);
+        (self.host(name).loaded, self.host(name).ring_key) = (Some(conf), key);
         let id = self.id(name).unwrap();
         self.cib.nodes.entry(name.clone()).or_insert(Node { id, ..Node::default() });
     }
@@ -319,6 +342,13 @@ impl World {
             }
             Request::AddWitness(_) => self.cib.has_witness = true,
             Request::ReplaceWitness(_) => self.is_witness_dead = false,
+            Request::ChangeWitnessKey(given) => {
+                let new = given.as_ref().map_or_else(|| format!("key {}", self.runs), |it| it.0.clone());
+                self.witness_keys.retain(|key| given.is_some() || Some(key) == self.cib.witness_key.as_ref());
+                self.witness_keys.push(new.clone());
+                self.cib.witness_key = Some(new);
+            }
+            Request::RetireWitnessKey => self.witness_keys = Vec::from_iter(self.cib.witness_key.clone()),
             Request::Reload => self.reload(),
             _ => {}
         }
@@ -340,8 +370,10 @@ impl World {
                 "a link of {name} changes in place"
             );
             assert!(before.keys().any(|link| after.contains_key(link)), "{name} runs, and loses all links");
-            host.loaded = Some(new);
+            (host.loaded, host.ring_key) = (Some(new), host.facts.key_digest.clone());
         }
+        let keys = self.hosts.values().filter(|host| host.loaded.is_some()).map(|host| &host.ring_key);
+        assert_eq!(BTreeSet::from_iter(keys).len(), 1, "the reload splits the ring");
     }
 
     /// Returns it without what may differ between equal clusters, and demands that all nodes have one key and one file.
@@ -351,6 +383,9 @@ impl World {
             BTreeSet::from_iter(running().map(|host| (&host.facts.key_digest, &host.facts.conf))).len() <= 1
         );
         for host in self.hosts.values_mut() {
+            let ring_key = host.ring_key.take();
+            assert!(host.loaded.is_none() || ring_key == host.facts.key_digest, "a key is not in effect");
+            assert!(host.witness_key.take().is_none_or(|key| Some(key) == self.cib.witness_key));
             host.facts.key_digest = host.facts.key_digest.as_ref().map(|_| String::new());
             if let Some(text) = &mut host.facts.conf {
                 assert!(host.loaded.take().is_none_or(|loaded| loaded.text() == text));
@@ -359,6 +394,8 @@ impl World {
                 *text = lines.join("\n");
             }
         }
+        self.witness_keys.retain(|key| Some(key) != self.cib.witness_key.as_ref());
+        self.cib.witness_key = None;
         World { runs: 0, starts: 0, server: self.server.as_ref().map(|_| NodeName::default()), ..self }
     }
 }
