@@ -9,7 +9,7 @@ use crate::decide::plan::Plan;
 use crate::decide::request::{File, Request, Secret};
 use crate::decide::spec::{self, Spec};
 use crate::decide::timeouts::Platform;
-use crate::decide::{copy, create, join, keys, links, prove, remove, whole};
+use crate::decide::{backup, copy, create, join, keys, links, prove, remove, sbd, whole};
 use crate::fleet::Fleet;
 use clap::{Parser, ValueEnum};
 use diagnostics::Failure;
@@ -35,6 +35,9 @@ const SECRET_BYTES_MAX: u64 = 16 << 10;
 /// copies files and folders from this machine to all nodes.
 ///
 /// 'rotate-key corosync' and 'rotate-key witness' replace a key while the services run.
+///
+/// 'backup FOLDER' saves the configuration, keys, secrets and settings. 'restore FOLDER [NODE=ADDRESS,...]' rebuilds the
+/// cluster from that on new machines, and leaves its services stopped until 'start'.
 ///
 /// A new node is written NODE, or NODE=ADDRESS,... with an address for each link. The nodes are reached by ssh under their
 /// names, as root or as a user who may use sudo without a password. Each subcommand shows its plan, and asks. If it is
@@ -68,10 +71,10 @@ struct Options {
     /// Do not set up SBD (with create)
     #[arg(long)]
     no_watchdog: bool,
-    /// Add the witness whose invitation is in this file, or on standard input for "-" (with create or remove)
+    /// Add the witness whose invitation is in this file, or on standard input for "-" (with create, remove or restore)
     #[arg(long, value_name = "FILE")]
     witness: Option<PathBuf>,
-    /// Take machines out of the cluster that they are configured for (with create, add or replace)
+    /// Take machines out of the cluster that they are configured for (with create, add, replace or restore)
     #[arg(long)]
     overwrite: bool,
     /// Give the machine services without testing its fencing (with add or replace)
@@ -104,6 +107,8 @@ enum Subcommand {
     AddLink,
     Copy,
     RotateKey,
+    Backup,
+    Restore,
 }
 
 impl Tool for Options {
@@ -124,6 +129,8 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         Subcommand::Create => (plan_creation(options, &mut fleet)?, false),
         Subcommand::Copy => plan_copy(options, &mut fleet)?,
         Subcommand::RotateKey => (plan_rotation(options, &mut fleet)?, false),
+        Subcommand::Backup => (plan_backup(options, &mut fleet)?, false),
+        Subcommand::Restore => (plan_restoration(options, &mut fleet)?, false),
         _ => (plan_change(subcommand, options, &mut fleet)?, false),
     };
     let code = course::run(plan, &mut fleet, options.consent, out)?;
@@ -136,13 +143,13 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
 
 impl Options {
     fn check_applicable(&self, subcommand: Subcommand) -> Result<(), Failure> {
-        use Subcommand::{Add, Address, Create, Remove, Replace};
+        use Subcommand::{Add, Address, Create, Remove, Replace, Restore};
         let uses = [
-            ("--via", self.via.is_some(), subcommand != Create),
+            ("--via", self.via.is_some(), !matches!(subcommand, Create | Restore)),
             ("--platform", self.platform.is_some(), subcommand == Create),
             ("--no-watchdog", self.no_watchdog, subcommand == Create),
-            ("--witness", self.witness.is_some(), matches!(subcommand, Create | Remove)),
-            ("--overwrite", self.overwrite, matches!(subcommand, Create | Add | Replace)),
+            ("--witness", self.witness.is_some(), matches!(subcommand, Create | Remove | Restore)),
+            ("--overwrite", self.overwrite, matches!(subcommand, Create | Add | Replace | Restore)),
             ("--no-proof", self.no_proof, matches!(subcommand, Add | Replace)),
             ("--link", self.link.is_some(), subcommand == Address),
             (
@@ -200,6 +207,29 @@ fn plan_rotation(options: &Options, fleet: &mut Fleet) -> Result<Plan, Failure> 
         _ => return Err(Failure::usage("expected whose key is to change: corosync or witness")),
     };
     Ok(plan.unwrap_or_else(Plan::refused))
+}
+
+fn plan_backup(options: &Options, fleet: &mut Fleet) -> Result<Plan, Failure> {
+    let [folder] = &options.words[..] else {
+        return Err(Failure::usage("expected the folder for the backup"));
+    };
+    Ok(backup::save(folder, &fleet.survey_cluster(options.via.as_ref(), &[])?).unwrap_or_else(Plan::refused))
+}
+
+fn plan_restoration(options: &Options, fleet: &mut Fleet) -> Result<Plan, Failure> {
+    let [folder, moved @ ..] = &options.words[..] else {
+        return Err(Failure::usage("expected the folder of a backup"));
+    };
+    let wish = backup::Wish {
+        moved: Spec::parse_all(moved).map_err(Failure::usage)?,
+        backup: crate::folder::read(folder).map_err(|text| Failure::new(ExitCode::NOINPUT, text))?,
+        witness: options.invitation()?,
+        overwrites: options.overwrite,
+    };
+    let (names, entries): (Vec<_>, Vec<_>) = wish.backup.nodes().into_iter().unzip();
+    let hosts = entries.into_iter().flat_map(|entry| entry.addresses.into_values()).collect();
+    let disks = wish.backup.settings.sbd.as_deref().map(sbd::disks).unwrap_or_default();
+    Ok(backup::restore(&wish, &fleet.survey(&names, hosts, disks)?).unwrap_or_else(Plan::refused))
 }
 
 fn names(specs: &[Spec]) -> Vec<NodeName> {

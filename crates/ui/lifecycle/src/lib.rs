@@ -10,6 +10,7 @@ mod command;
 mod course;
 mod decide;
 mod fleet;
+mod folder;
 pub mod logs;
 mod wire;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The page on disasters, with the cluster of the installation page. A lost machine comes back with a new disk.
 
-use super::bare::{self, CLIENT};
+use super::bare;
 use super::page::{Block, Page};
 use super::site::{self, Site, Step};
 use super::{INSTALL, eventually, install};
@@ -12,7 +12,6 @@ use anyhow::{Result, ensure};
 
 const PAGE: &str = "disaster";
 const BACKUP: &str = "Make a backup";
-const REPLACE: &str = "Replace a machine";
 const LAST_NODE: &str = "One node is left";
 const REBUILD: &str = "All nodes are lost";
 const CHECK: &str = "Check the result";
@@ -24,19 +23,16 @@ const STATE: &str = "for scope in resources constraints fencing-topology rsc_def
     cibadmin --query --scope crm_config | grep -v last-lrm-refresh | sort
     crm_attribute --node node3 --name rack --query
     cd /etc; sha256sum corosync/corosync.conf corosync/authkey pacemaker/authkey default/systole
-    sed s/$(hostname)/ITSELF/ default/sbd
+    grep ^SBD default/sbd | sed s/$(hostname)/ITSELF/ | sort
     cibsecret get power1 password";
 
 const SET_UP: [Step; 2] =
     [("installing", |site| site.enter(&installation()?)), ("forming the cluster", form)];
 const FAIL_OVER: Step = ("a failover afterwards", |site| site.fail_over(&check()?));
-const CELLS: [(&str, Step); 3] = [
-    ("replaced-machine", ("replacing node3", replace)),
-    ("last-node", ("going on with node1", go_on_alone)),
-    ("all-nodes-lost", ("rebuilding", rebuild)),
-];
+const CELLS: [(&str, Step); 2] =
+    [("last-node", ("going on with node1", go_on_alone)), ("all-nodes-lost", ("rebuilding", rebuild))];
 
-pub(super) fn cells(stack: &Stack) -> [Cell<'_>; 3] {
+pub(super) fn cells(stack: &Stack) -> [Cell<'_>; 2] {
     CELLS.map(|(name, step)| {
         let cell = Cell::new(name, move |slot| {
             slot.cluster(|paths| boot(paths, stack), |site| site.take(&SET_UP))?.take(&[step, FAIL_OVER])?;
@@ -104,34 +100,6 @@ fn expect_state(site: &Site, expected: &str) -> Result<()> {
     })
 }
 
-fn replace(site: &mut Site) -> Result<()> {
-    let [prepare, start, prove] = Page::blocks(PAGE, REPLACE)?;
-    site.serve_on("node3")?;
-    let (state, before) = (site.run("node1", STATE)?, site.tally()?);
-    site.unplug(&["node3"])?;
-    site.outwait_watchdog("node3", install::WATCHDOG_S);
-    let server = site.server()?;
-    site.until_shown("node1", "OFFLINE: [ node3 ]")?;
-
-    site.enter(&prepare)?;
-    // The new machine's BMC has the address that the page gives it.
-    let (old, new) = ("10.99.0.103", "10.99.0.123");
-    site.run(CLIENT, &format!("sed -i s/{old}/{new}/ /srv/node3/address /srv/node3/lan.conf"))?;
-    renew(site, "node3")?;
-    installation()?.run_on(&site.testbed, "node3")?;
-    back_up(site)?;
-    site.run("node3", "cp -a /lab/backup /root")?;
-    site.enter(&start)?;
-    site.until_shown("node1", "node3: standby")?;
-    site.enter(&prove)?;
-    site.expect_whole(&check()?)?;
-    site.expect_server(&server)?;
-    site.expect_since(&before, &["node3", "node3"], 1)?;
-    expect_state(site, &state.replace(old, new))?;
-    // The new machine must be able to serve, and the failover afterwards fences it.
-    site.serve_on("node3")
-}
-
 fn go_on_alone(site: &mut Site) -> Result<()> {
     let [lower_votes, confirm, restore_votes] = last_node_blocks()?;
     site.serve_on("node2")?;
@@ -163,20 +131,20 @@ fn go_on_alone(site: &mut Site) -> Result<()> {
 }
 
 fn rebuild(site: &mut Site) -> Result<()> {
-    let [unpack, start, restore] = Page::blocks(PAGE, REBUILD)?;
+    let [mut restore, start] = Page::blocks(PAGE, REBUILD)?;
+    restore.replace("cluster restore", "cluster restore --yes");
     back_up(site)?;
     let (state, before) = (site.run("node1", STATE)?, site.tally()?);
     site.unplug(&NODES)?;
     for node in NODES {
         site.note_off("reader", node);
         renew(site, node)?;
-        site.run(node, "cp -a /lab/backup /root")?;
     }
+    site.run("node1", "cp -a /lab/backup /root")?;
     site.enter(&installation()?)?;
-    site.enter(&unpack)?;
-    site.enter(&start)?;
-    site.expect_since(&before, &NODES, 0)?;
     site.enter(&restore)?;
+    site.expect_since(&before, &NODES, 0)?;
+    site.enter(&start)?;
     site.server()?;
     site.expect_since(&before, &NODES, 1)?;
     Page::blocks::<3>(INSTALL, "4. Prove it")?.iter().try_for_each(|block| site.enter(block))?;
@@ -190,9 +158,6 @@ mod tests {
 
     #[test]
     fn each_section_with_commands_is_typed() {
-        assert_eq!(
-            Page::read(PAGE).unwrap().headings(),
-            [BACKUP, REPLACE, LAST_NODE, REBUILD, CHECK, TWO_SERVERS]
-        );
+        assert_eq!(Page::read(PAGE).unwrap().headings(), [BACKUP, LAST_NODE, REBUILD, CHECK, TWO_SERVERS]);
     }
 }

@@ -2,9 +2,11 @@
 //! Examines this machine.
 
 use super::{files, keys, programs, ring, units};
+use crate::decide::backup::Settings;
 use crate::decide::facts::{Facts, Live, Watchdog};
 use crate::decide::keys::next_key_file;
-use crate::decide::request::digest;
+use crate::decide::pause::Pause;
+use crate::decide::request::{STORED_CIB, digest};
 use crate::decide::timeouts::Platform;
 use crate::decide::view::{View, has_resources};
 use compat::{Host, RunningSbd};
@@ -14,7 +16,6 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, ToSocketAddrs as _};
 use std::path::Path;
 
-const STORED_CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
 const REMOTE_UNIT: &str = "pacemaker_remote";
 const ADDRESSES_MAX: usize = 32;
 
@@ -32,6 +33,8 @@ pub fn all(nodes: &[NodeName], hosts: &[String], paths: &[String]) -> Result<Fac
     let running = host.sbd_files().running();
     let has_sbd = running.is_some() || units::is_sbd_enabled();
     let sbd = files::read_text(files::sbd_file(), FILE_BYTES_MAX)?;
+    let stored =
+        files::read_text(STORED_CIB, model::limits::CIB_BYTES_MAX as u64)?.map(|text| xml::parse(&text).ok());
     Ok(Facts {
         host_name: compat::host_name(),
         machine: compat::machine_digest(),
@@ -49,8 +52,14 @@ pub fn all(nodes: &[NodeName], hosts: &[String], paths: &[String]) -> Result<Fac
         watchdog: watchdog(&host),
         key_digest: key.as_deref().map(digest),
         next_key_digest: next_key.as_deref().map(digest),
+        // A file that cannot be parsed may have had resources.
         has_stored_resources: live.view.as_ref().is_some_and(|view| view.has_resources)
-            || has_stored_resources()?,
+            || stored.as_ref().is_some_and(|cib| cib.as_ref().is_none_or(has_resources)),
+        // The disk may lag behind a CIB that runs.
+        is_being_restored: match &live.view {
+            Some(view) => view.pause == Some(Pause::Restore),
+            None => stored.flatten().is_some_and(|cib| Pause::Restore.is_in(&cib)),
+        },
         starts_at_boot: units::is_enabled("pacemaker"),
         is_remote_node: units::is_enabled(REMOTE_UNIT)
             || programs::succeeds(&["systemctl", "is-active", REMOTE_UNIT]),
@@ -72,10 +81,12 @@ pub fn view(strangers: &[NodeName]) -> Result<View, String> {
     Ok(View::read(&cib, cib_client::now(), strangers))
 }
 
-/// A file that cannot be parsed may have had resources.
-fn has_stored_resources() -> Result<bool, String> {
-    let text = files::read_text(STORED_CIB, model::limits::CIB_BYTES_MAX as u64)?;
-    Ok(text.is_some_and(|text| xml::parse(&text).map_or(true, |cib| has_resources(&cib))))
+pub fn backup() -> Result<(Settings, String), String> {
+    let Facts { conf, sbd, starts_at_boot, .. } = all(&[], &[], &[])?;
+    let mut cib = cib_client::live::query_cib().map_err(|error| error.to_string())?;
+    cib.child_or_insert("status").clear();
+    let settings = Settings { conf: conf.unwrap_or_default(), sbd, starts_at_boot, files: files::shared()? };
+    Ok((settings, xml::write_indented(&cib)))
 }
 
 fn own_addresses() -> nix::Result<BTreeSet<IpAddr>> {

@@ -131,6 +131,7 @@ impl Agent {
             Request::Send(paths) => reply(udp::send(&paths)),
             Request::Heard => reply(std::mem::take(&mut self.ports).heard()),
             Request::SharedFiles => reply(files::shared()),
+            Request::Backup => reply(facts::backup()),
             Request::Stamps(paths) => {
                 reply(paths.iter().map(|path| files::stamp(path)).collect::<Result<Vec<_>, _>>())
             }
@@ -163,6 +164,7 @@ impl Agent {
             Request::RestartWithoutSbd => reply(units::restart_without_sbd()),
             Request::SetOption { name, value } => reply(orders::set_option(&name, &value)),
             Request::TestWitness(invitation) => reply(orders::test_witness(invitation.as_ref())),
+            Request::TestPlace(place) => reply(keys::test_witness(&place)),
             Request::AddWitness(invitation) => reply(orders::use_witness("add", &invitation)),
             Request::ReplaceWitness(invitation) => reply(orders::use_witness("replace", &invitation)),
             Request::Hold(node, purpose) => reply(orders::hold(&node, purpose)),

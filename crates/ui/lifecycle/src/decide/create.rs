@@ -76,12 +76,7 @@ pub fn plan(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
     let view = machines[0].facts.live.view.as_ref().filter(|_| bare.is_empty());
     let runs = view.is_some_and(|view| names.iter().all(|name| view.is_online(name)));
     if !runs || machines.iter().any(|it| !it.facts.starts_at_boot) {
-        // A node that the first DC does not see in the ring would have to be fenced.
-        let step = Step::new("start the cluster, now and at each boot")
-            .ask(&names, Request::StartCorosync { has_quorum_device: design.conf.has_quorum_device() })
-            .until(&names, Goal::InRing(design.conf.entries().iter().map(|entry| entry.id).collect()))
-            .ask(&names, Request::StartPacemaker { at_boot: true });
-        plan.add(step.until(&names, Goal::Online(names.clone())));
+        plan.add(start("start the cluster, now and at each boot", &names, &design.conf, true));
     }
     if !view.is_some_and(|it| it.has_pending_timeout) {
         plan.add(pending_timeout(&names[0]));
@@ -153,6 +148,15 @@ fn established(wish: &Wish, first: &Machine, bare: &[&Machine]) -> Result<Plan, 
             .map(|it| format!("{fact}: to bring {0} back into it, run: systole cluster replace {0}", it.name))
             .collect()),
     }
+}
+
+/// Starts all nodes. One that the first DC does not see in the ring would have to be fenced.
+pub fn start(title: &str, names: &[NodeName], conf: &Conf, at_boot: bool) -> Step {
+    Step::new(title)
+        .ask(names, Request::StartCorosync { has_quorum_device: conf.has_quorum_device() })
+        .until(names, Goal::InRing(conf.entries().iter().map(|entry| entry.id).collect()))
+        .ask(names, Request::StartPacemaker { at_boot })
+        .until(names, Goal::Online(names.to_vec()))
 }
 
 /// Without an invitation, it tests the cluster's own.

@@ -36,6 +36,9 @@ pub struct Facts {
     pub next_key_digest: Option<String>,
     /// Whether the CIB on its disk has resources.
     pub has_stored_resources: bool,
+    /// Whether that CIB is from a backup, and has not been started since.
+    #[serde(default)]
+    pub is_being_restored: bool,
     pub starts_at_boot: bool,
     /// Whether `pacemaker_remote` runs or is enabled.
     pub is_remote_node: bool,

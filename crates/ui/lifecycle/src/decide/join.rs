@@ -155,21 +155,7 @@ fn install(wish: &Wish, machine: &Machine, conf: &Conf, members: &Members<'_>, p
     newcomers::check_unused(machine, wish.overwrites, plan);
     newcomers::check_machine(machine, members.survey, plan);
     newcomers::check_links(conf, slice::from_ref(name), source.facts.sbd.is_some(), members.survey, plan);
-    if let Some(settings) = &source.facts.sbd {
-        newcomers::check_watchdog(
-            machine,
-            sbd::watchdog_s(settings),
-            1,
-            ", which the cluster's SBD needs",
-            plan,
-        );
-    }
-    plan.obstacles.extend(
-        machine.facts.missing_paths.iter().map(|disk| format!("{name} does not have SBD's disk {disk}")),
-    );
-    if conf.has_quorum_device() && !machine.facts.has_quorum_device_program {
-        plan.obstacles.push(format!("the cluster has a quorum device: install corosync-qdevice on {name}"));
-    }
+    newcomers::check_equipment(machine, conf, source.facts.sbd.as_deref(), plan);
     if machine.facts.platform > source.facts.platform {
         plan.warnings.push(format!(
             "{name} may need longer timeouts than {}: those for {}",

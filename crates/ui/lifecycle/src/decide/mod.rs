@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! From the facts of the nodes, through checks, to a plan. Pure.
 
+pub mod backup;
 pub mod copy;
 pub mod create;
 pub mod facts;

@@ -3,6 +3,7 @@
 
 use super::facts::{Machine, Survey};
 use super::plan::{Plan, Probe};
+use super::sbd;
 use super::spec::{Spec, is_same_host, is_usable};
 use core::net::{IpAddr, SocketAddr};
 use corosync_conf::{Conf, Entry};
@@ -140,6 +141,19 @@ pub fn check_watchdog(machine: &Machine, timeout_s: u32, needed_s: u32, remedy: 
         plan.warnings.push(format!(
             "on {name}, {file} may keep the watchdog's driver from loading at boot, and SBD from starting"
         ));
+    }
+}
+
+/// Checks that a machine has what an existing cluster's SBD and quorum device need.
+pub fn check_equipment(machine: &Machine, conf: &Conf, sbd: Option<&str>, plan: &mut Plan) {
+    let (name, facts) = (&machine.name, &machine.facts);
+    if let Some(settings) = sbd {
+        check_watchdog(machine, sbd::watchdog_s(settings), 1, ", which the cluster's SBD needs", plan);
+    }
+    plan.obstacles
+        .extend(facts.missing_paths.iter().map(|disk| format!("{name} does not have SBD's disk {disk}")));
+    if conf.has_quorum_device() && !facts.has_quorum_device_program {
+        plan.obstacles.push(format!("the cluster has a quorum device: install corosync-qdevice on {name}"));
     }
 }
 

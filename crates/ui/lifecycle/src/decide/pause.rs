@@ -13,6 +13,8 @@ pub const FIRST_SET: &str = "cib-bootstrap-options";
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Pause {
     Stop,
+    /// The cluster was rebuilt from a backup, and its services may lack their data.
+    Restore,
     /// An administrator has set the option.
     Foreign,
 }
@@ -20,13 +22,18 @@ pub enum Pause {
 impl Pause {
     /// Returns `None` if resources may run.
     pub fn of(cluster: &scheduler::Cluster) -> Option<Pause> {
-        let is_set = |pause: &Pause| pairs(&cluster.cib).any(|pair| pair.id() == Some(&pause.id()));
-        cluster.options.stop_all.then(|| [Pause::Stop].into_iter().find(is_set).unwrap_or(Pause::Foreign))
+        let own = [Pause::Stop, Pause::Restore].into_iter().find(|pause| pause.is_in(&cluster.cib));
+        cluster.options.stop_all.then_some(own.unwrap_or(Pause::Foreign))
+    }
+
+    pub fn is_in(self, cib: &Element) -> bool {
+        pairs(cib).any(|pair| pair.id() == Some(&self.id()))
     }
 
     fn id(self) -> String {
         let word = match self {
             Pause::Stop => "stop",
+            Pause::Restore => "restore",
             Pause::Foreign => "foreign",
         };
         format!("{PAUSE_PREFIX}{word}")

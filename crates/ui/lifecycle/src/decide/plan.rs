@@ -125,6 +125,10 @@ pub enum Action {
     Linger {
         ms: u64,
     },
+    /// Writes a backup from the node to a folder of this machine.
+    Save {
+        folder: String,
+    },
     /// Writes the next key for Corosync: that of a node, or else a new one.
     StageKey {
         source: Option<NodeName>,

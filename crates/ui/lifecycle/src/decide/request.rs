@@ -6,11 +6,13 @@ use super::plan::Step;
 use super::view::Purpose;
 use core::net::{IpAddr, SocketAddr};
 use model::NodeName;
+use model::witness::Place;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The folder in which a machine keeps the files of its earlier clusters.
 pub const FORMER: &str = "/var/lib/systole/former";
+pub const STORED_CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
 /// The largest file that is copied.
 pub const FILE_BYTES_MAX: u64 = 4 << 20;
 /// The most bytes of all files in one request.
@@ -39,6 +41,8 @@ pub enum Request {
     Heard,
     /// Answers with the keys, secrets and settings that each node of its cluster needs.
     SharedFiles,
+    /// Answers with the `Settings` of a backup, and the text of the CIB without its status.
+    Backup,
     /// Answers with `Option<Stamp>` for each path.
     Stamps(Vec<String>),
     Write(Vec<File>),
@@ -85,6 +89,8 @@ pub enum Request {
     },
     /// Tests the invitation's witness, or else the cluster's.
     TestWitness(Option<Invitation>),
+    /// Tests a witness of a cluster that does not run.
+    TestPlace(Place),
     AddWitness(Invitation),
     ReplaceWitness(Invitation),
     /// Tests a key for the cluster's witness, and makes it the cluster's. Without one, it makes a key, and has the witness accept that.

@@ -37,6 +37,10 @@ impl Fleet {
                     std::thread::sleep(Duration::from_millis(*ms));
                     continue;
                 }
+                Action::Save { folder } => {
+                    nodes.iter().try_for_each(|node| self.save(node, folder))?;
+                    continue;
+                }
                 Action::AwaitWitnessKey { of } => {
                     let view = self.ask::<Live>(of, &Request::Live)?.view;
                     let goal = Goal::WitnessKey(view.and_then(|view| view.witness_key));
@@ -86,6 +90,16 @@ impl Fleet {
             }
             std::thread::sleep(POLL_INTERVAL);
         }
+    }
+
+    fn save(&mut self, node: &NodeName, folder: &str) -> Result<(), Failure> {
+        let (settings, cib): (_, String) = self.ask(node, &Request::Backup)?;
+        crate::folder::write(folder.as_ref(), settings, &cib).map_err(|error| {
+            Failure::new(
+                ExitCode::ERROR,
+                format_args!("cannot write {folder}: {}", diagnostics::os_error_text(&error)),
+            )
+        })
     }
 
     fn shared_files(&mut self, source: Option<&NodeName>) -> Result<Vec<File>, Failure> {

@@ -2,5 +2,6 @@
 //! The plans, on a model of the machines.
 
 mod checks;
+mod restoration;
 mod resumption;
 mod world;

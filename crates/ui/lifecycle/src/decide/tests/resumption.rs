@@ -27,7 +27,7 @@ fn resumed(start: &World, planner: Planner<'_>) -> World {
     whole
 }
 
-fn resumed_and_done(start: &World, planner: Planner<'_>) -> World {
+pub fn resumed_and_done(start: &World, planner: Planner<'_>) -> World {
     let whole = resumed(start, planner);
     assert_eq!(whole.plan(planner).steps, []);
     whole

@@ -5,11 +5,11 @@ use crate::decide::facts::{Facts, Live, Machine, Ring, Survey, Watchdog};
 use crate::decide::invitation::Invitation;
 use crate::decide::pause::Pause;
 use crate::decide::plan::{Action, Obstacles, Plan};
-use crate::decide::request::Request;
+use crate::decide::request::{File, Request, STORED_CIB, digest};
 use crate::decide::spec::Spec;
 use crate::decide::view::{Means, Node, Presence, Proof, Purpose, View};
 use crate::decide::{create, join, listed};
-use corosync_conf::{Conf, sections};
+use corosync_conf::{Conf, KEY_FILE, sections};
 use model::NodeName;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -223,7 +223,7 @@ impl World {
                 (host.facts.key_digest, host.facts.sbd, host.facts.conf) =
                     (key, sbd.clone(), Some(conf.clone()));
             }
-            Action::Linger { .. } => {}
+            Action::Linger { .. } | Action::Save { .. } => {}
             Action::StageKey { source, .. } => {
                 let own = Some(format!("next {}", self.runs));
                 self.host(name).facts.next_key_digest =
@@ -266,6 +266,8 @@ impl World {
     fn answer(&mut self, name: &NodeName, request: &Request) {
         match request {
             Request::Configure(text) => self.host(name).facts.conf = Some(text.clone()),
+            Request::Install { files, sbd, conf } => self.restore(name, files, sbd.clone(), conf),
+            Request::TestPlace(_) => assert!(!self.is_witness_dead),
             Request::SwitchKey => {
                 let facts = &mut self.host(name).facts;
                 facts.key_digest = Some(facts.next_key_digest.clone().unwrap());
@@ -301,6 +303,19 @@ impl World {
         }
     }
 
+    fn restore(&mut self, name: &NodeName, files: &[File], sbd: Option<String>, conf: &str) {
+        let content = |path| files.iter().find(|file| file.path == path).unwrap().content.as_deref().unwrap();
+        let cib = xml::parse(str::from_utf8(content(STORED_CIB)).unwrap()).unwrap();
+        let view = View::read(&cib, model::WallTime::from_secs(NOW_S), &[]);
+        (self.cib.pause, self.cib.has_witness, self.cib.has_resources) =
+            (view.pause, view.has_witness, view.has_resources);
+        let Host { facts, loaded, .. } = self.host(name);
+        assert!(loaded.is_none(), "{name} gets new files while it runs");
+        (facts.key_digest, facts.sbd, facts.conf) =
+            (Some(digest(content(KEY_FILE))), sbd, Some(conf.to_owned()));
+        (facts.has_stored_resources, facts.is_being_restored) = (true, true);
+    }
+
     fn start_corosync(&mut self, name: &NodeName) {
         let (conf, key) = (self.conf(name), self.hosts[name].facts.key_digest.clone());
         for other in self.hosts.values().filter(|it| it.loaded.is_some()) {
@@ -324,7 +339,10 @@ impl World {
                 .iter()
                 .for_each(|name| edit(name, &|node| (node.is_standby, node.held_for) = (false, None))),
             Request::Pause => self.cib.pause = Some(Pause::Stop),
-            Request::Unpause => self.cib.pause = self.cib.pause.filter(|it| *it == Pause::Foreign),
+            Request::Unpause => {
+                self.cib.pause = self.cib.pause.filter(|it| *it == Pause::Foreign);
+                self.hosts.values_mut().for_each(|host| host.facts.is_being_restored = false);
+            }
             Request::Release(name) => edit(name, &|node| (node.is_standby, node.held_for) = (false, None)),
             Request::ForgetProofs(name) => {
                 edit(name, &|node| (node.device_proof, node.watchdog_proof) = (None, None))
