@@ -108,8 +108,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("top", "advice model status watch xml"),
     (
         "lifecycle",
-        "agents ipc advice cib-client cluster compat corosync-conf diagnostics merge messages model output runtime \
-         scheduler witness-store xml",
+        "advice advisor agents cib-client cluster compat corosync-conf diagnostics ipc merge messages model \
+         operations output runtime scheduler witness-store xml",
     ),
     (
         "tune",
@@ -126,8 +126,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     (
         "witness",
-        "ipc cib cib-client cluster compat diagnostics messages model output runtime scheduler tls witness-server \
-         witness-store xml",
+        "ipc cib cib-client cluster compat diagnostics messages model operations output runtime scheduler tls \
+         witness-server witness-store xml",
     ),
     ("demo", "process-table model xml shell-quoting ipc watch web node-state"),
     (

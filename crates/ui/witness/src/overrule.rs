@@ -8,10 +8,9 @@ use cib_client::attributes;
 use diagnostics::Failure;
 use messages::attrd::{Body, Update};
 use model::witness::{Condition, OVERRIDE_ATTRIBUTE};
-use model::{ExitCode, Interval, NodeName};
+use model::{ExitCode, Interval};
 use output::Output;
 use output::confirm::confirm;
-use std::process::Command;
 
 pub fn run(is_confirmed: bool, timeout: Interval, out: &mut Output<'_>) -> Result<(), Failure> {
     let (before, Ring { local, membership, .. }) = (Standing::read()?, Ring::read()?);
@@ -40,7 +39,8 @@ pub fn run(is_confirmed: bool, timeout: Interval, out: &mut Output<'_>) -> Resul
         );
         confirm(&risk, out)?;
     }
-    confirm_off(&peer.node.name)?;
+    // The cluster would otherwise reboot the peer, and so switch it on.
+    operations::confirm_off(&peer.node.name)?;
     let send = |update| attributes::ask(PROGRAM, Body::Update(vec![update])).map(drop);
     // This is the ring from before the question, so the answer means nothing if the peer has come and gone since.
     send(Update::set(OVERRIDE_ATTRIBUTE, &membership.ring.to_string()))?;
@@ -53,15 +53,4 @@ pub fn run(is_confirmed: bool, timeout: Interval, out: &mut Output<'_>) -> Resul
             format_args!("{local} has not gone on, and the override is withdrawn.\n{}", last.conditions());
         Failure::new(ExitCode::TIMEOUT, text)
     })?)
-}
-
-/// Passes the administrator's word on to the fencer. The cluster would otherwise reboot the peer, and so switch it on.
-fn confirm_off(peer: &NodeName) -> Result<(), Failure> {
-    let run = |program| Command::new(program).args(["stonith_admin", "--confirm", peer.as_str()]).output();
-    let problem = match std::env::current_exe().and_then(run) {
-        Ok(output) if output.status.success() => return Ok(()),
-        Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
-        Err(error) => error.to_string(),
-    };
-    Err(Failure::new(ExitCode::ERROR, format_args!("Cannot tell the fencer that {peer} is off: {problem}")))
 }

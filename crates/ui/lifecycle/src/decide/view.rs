@@ -169,7 +169,7 @@ impl View {
     /// Returns an obstacle if the cluster has yet to fence a node.
     pub fn check_fenced(&self, name: &NodeName) -> Option<String> {
         (self.presence(name) == Some(Presence::Unclean)).then(|| {
-            format!("{name} is lost, and not yet fenced: make sure that it is off, and then run: stonith_admin --confirm {name}")
+            format!("{name} is lost, and not yet fenced: make sure that it is off, and then run: systole node confirm-off {name}")
         })
     }
 
@@ -183,7 +183,7 @@ impl View {
         let node = self.nodes.get(name).filter(|node| !node.left_running.is_empty())?;
         let remedy = match node.presence {
             Presence::Online => "end their maintenance first".to_owned(),
-            _ => format!("start the cluster there, or power it off and run: stonith_admin --confirm {name}"),
+            _ => format!("start the cluster there, or power it off and run: systole node confirm-off {name}"),
         };
         Some(format!("{} would go on running on {name}: {remedy}", node.left_running.join(", ")))
     }
@@ -300,7 +300,7 @@ mod tests {
         assert_eq!(left(false, online), None);
         assert_eq!(left(true, online).unwrap(), "web would go on running on a: end their maintenance first");
         let stopped = left(true, "in_ccm='false' crmd='offline' join='down' expected='down'");
-        assert!(stopped.unwrap().ends_with("stonith_admin --confirm a"));
+        assert!(stopped.unwrap().ends_with("systole node confirm-off a"));
     }
 
     #[test]

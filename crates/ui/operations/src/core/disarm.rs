@@ -39,6 +39,11 @@ pub(super) fn check_disarming(cluster: &Cluster) -> Result<Option<String>, Failu
     if !cluster.quorate {
         return Err(refusal("the cluster has no quorum"));
     }
+    if let Some(dlm) = advice::dlm::active_resource(cluster) {
+        return Err(refusal(&format!(
+            "DLM needs fencing after any loss of a node. Stop it and its file systems first, with 'systole stop {dlm}'"
+        )));
+    }
     Ok(advice::sites::dependents(cluster).first().map(ToString::to_string))
 }
 

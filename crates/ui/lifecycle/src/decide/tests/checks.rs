@@ -123,9 +123,9 @@ fn a_node_that_may_still_run_is_neither_replaced_nor_removed() {
     world.cib.nodes.get_mut(&"n3".into()).unwrap().presence = Presence::Unclean;
     assert_has(
         &world.plan(&|survey| join::replace(&joining("n3"), survey)).obstacles,
-        "stonith_admin --confirm n3",
+        "systole node confirm-off n3",
     );
-    assert_has(&world.plan(&|survey| remove::plan(&wish, survey)).obstacles, "stonith_admin --confirm n3");
+    assert_has(&world.plan(&|survey| remove::plan(&wish, survey)).obstacles, "systole node confirm-off n3");
     assert_has(&world.plan(&|survey| join::add(&joining("n3"), survey)).obstacles, "cluster replace n3");
     let node = world.cib.nodes.get_mut(&"n3".into()).unwrap();
     (node.presence, node.left_running) = (Presence::Offline, vec!["web".into()]);
