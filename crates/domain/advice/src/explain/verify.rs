@@ -32,10 +32,6 @@ impl Searcher<'_> {
 
     /// Returns the first of the candidate's commands that reproduces its constraints and placement.
     fn command(&mut self, candidate: &Candidate, after: &Destinations) -> Option<String> {
-        // The effect of a command that the daemons execute does not show in a CIB copy.
-        if candidate.is_done_by_nodes {
-            return candidate.commands.first().cloned();
-        }
         let before = self.goal.cib;
         let constraints =
             |cib: &Element| cib.descend(&["configuration", "constraints"]).map(Element::to_string);
@@ -45,6 +41,10 @@ impl Searcher<'_> {
             let Some(done) = (self.perform)(command, before) else { continue };
             let is_same = |name| section(&done, name) == section(before, name);
             if is_same("configuration") && is_same("status") {
+                // The effect of a command that the daemons execute does not show in a CIB copy.
+                if candidate.is_done_by_nodes {
+                    return Some(command.clone());
+                }
                 continue;
             }
             if constraints(&done) == intended && self.plan(&done) == *after {

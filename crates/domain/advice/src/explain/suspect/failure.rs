@@ -8,6 +8,7 @@ use crate::explain::describe::times;
 use crate::failure::{self, MissingAgent};
 use model::status::base_name;
 use scheduler::{Cause, FailedOperation, NodeId};
+use shell_quoting::quote;
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -16,7 +17,12 @@ pub(in crate::explain) fn cleanup(cib: &Element, resource: &str, node: &str) -> 
     let (failed, on) = (resource.to_owned(), node.to_owned());
     Candidate {
         text: format!("clear the failures of {resource} on {node}"),
-        commands: vec![failure::cleanup_command(resource, node)],
+        // Each command is tried on a copy of the CIB, which only Pacemaker's tools can change.
+        commands: vec![format!(
+            "crm_resource --cleanup --resource {} --node {}",
+            quote(resource),
+            quote(node)
+        )],
         cib: Edited::lazy(cib, move |cib| edit::without_failures(cib, &failed, &on)),
         is_done_by_nodes: true,
     }
