@@ -382,6 +382,9 @@ fn a_forced_promotion_replays_the_archive_and_takes_a_later_timeline() {
             archive.set("strict", true)?;
             let (last, used) = lose_all_but_one(database, archive, diverges)?;
             let command = format!("postgresql promote db-clone {last} --accept-loss{option}");
+            // The divergence was made with an archive that fails.
+            let failures = || database.log(last).matches("archive command failed").count();
+            let earlier = failures();
             database.expect(&format!("{command} --dry-run"), 0, says)?;
             database.expect(&format!("{command} --yes"), 0, "is promoted")?;
             let segment = archive.write(last, 3)?;
@@ -389,7 +392,7 @@ fn a_forced_promotion_replays_the_archive_and_takes_a_later_timeline() {
             archive.until_it_has(&segment)?;
             ensure!(database.kept(last).iter().any(|name| name.ends_with("-data")) == diverges);
             // Without the archive, it ends the same timeline again, and offers its last segment a second time.
-            ensure!(!option.is_empty() || !database.log(last).contains("archive command failed"));
+            ensure!(!option.is_empty() || failures() == earlier);
             standbys(last).into_iter().try_for_each(|node| database.set_standby(node, false))?;
             database.all_have(rows)
         });
