@@ -146,7 +146,7 @@ mod tests {
                 long.or_else(|| argument.get_short().map(|short| format!("-{short}")))
             };
             // Some tools have no options.
-            let option = command().get_arguments().find_map(written);
+            let option = command().get_arguments().filter(|it| !it.is_hide_set()).find_map(written);
             let option = option.as_deref().unwrap_or(name);
             assert!(page.contains(&option.replace('-', "\\-")) && page.contains(name), "{name}: {page}");
             let read = manual::rendered(&page, 72, false);

@@ -89,7 +89,7 @@ fn named<'c>(configuration: &'c Element, name: &str) -> Result<Vec<Object<'c>>, 
     Ok(found)
 }
 
-/// What has no statement is written as XML, so that nothing is left out.
+/// An element without a crmsh statement is written as XML, so that nothing is left out.
 fn statements(objects: &[Object<'_>]) -> String {
     let as_xml = |element: &Element| {
         format!("xml {}\n", xml::write_indented(element).trim_end().replace('\n', " \\\n\t"))

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What runs where: the lines of `systole status`, and the report of `systole node list`.
+//! The locations of the services: the lines of `systole status`, and the report of `systole node list`.
 
 use advice::health::{bundle_of, is_disabled, primitives};
 use model::Role;
@@ -9,7 +9,7 @@ use scheduler::{Cluster, Node, NodeId, ResourceId, Variant};
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 
-/// What a resource does on one node, in rising precedence.
+/// The state of a resource on one node, in rising precedence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Presence {
     Running,

@@ -81,7 +81,7 @@ pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
     ))
 }
 
-/// Lowers Corosync's timeouts, and raises them as far as SBD allows. Release 0.4.0 needed the name of a tool.
+/// Lowers Corosync's timeouts, and raises them as far as SBD allows.
 fn tune(testbed: &Testbed, node: &str) -> Result<()> {
     let tune = "systole tune --duration 10s --margin 1 --yes --apply";
     for (options, code, token_ms) in [

@@ -37,7 +37,7 @@ pub(super) fn with_address(cib: &Element, name: &str, address: &Address) -> Resu
     }
 }
 
-/// What a setting's name stands for.
+/// The place in the CIB that a setting's name stands for.
 #[derive(Clone, Copy)]
 enum Field<'s> {
     Parameter,

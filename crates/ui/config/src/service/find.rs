@@ -5,7 +5,7 @@ use diagnostics::Failure;
 use model::{ExitCode, known_agents};
 use xml::Element;
 
-/// Which of the two commands a resource belongs to.
+/// The command that a resource belongs to: `service` or `fence`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sort {
     Service,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `systole service` and `systole fence`: add, change and remove one resource. `addition`, `device`, `edit` and `removal` are pure functions from
-//! CIB to CIB, `review` checks their result against the agents and the nodes, and [`commit`] makes the change.
+//! CIB to CIB, `review` checks their result against the agents and the nodes, and `commit` makes the change.
 
 mod addition;
 mod device;

@@ -13,7 +13,7 @@ const VALUE_BYTES_MAX: usize = 64 << 10;
 /// The endings of a name whose value only says where a secret is, as in `password_script`.
 const PLACES: [&str; 4] = ["script", "file", "path", "dir"];
 
-/// It has no `Debug`, since the value may be a secret.
+/// A setting has no `Debug`, since the value may be a secret.
 #[derive(Clone)]
 pub(super) struct Setting {
     pub name: String,

@@ -31,7 +31,7 @@ pub type TotemSettings = BTreeMap<TotemKey, u64>;
 pub struct Retiming {
     /// The settings of each reload. All have the same keys.
     pub stages: Vec<TotemSettings>,
-    /// What the user is asked to accept.
+    /// The risk that the user is asked to accept.
     pub risk: String,
 }
 

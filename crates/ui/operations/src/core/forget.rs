@@ -27,7 +27,7 @@ pub struct CleanUp {
     pub is_refresh: bool,
 }
 
-/// What a clean-up removes.
+/// The fail counts and operation histories that a clean-up removes.
 pub(super) struct Traces {
     counts: Vec<ClearFailure>,
     /// Each `lrm_resource` with its node.

@@ -205,7 +205,7 @@ pub(crate) fn linger(
     Ok(last)
 }
 
-/// What a snapshot shows of a goal.
+/// The state of a goal in one snapshot.
 pub(crate) enum Seen {
     Reached,
     /// Somebody works on it, so the time begins again.
