@@ -21,9 +21,10 @@ struct Dice {
     rng: Rng,
     nodes: Vec<String>,
     resources: Vec<String>,
+    has_stops: bool,
 }
 
-/// Generates a seed's plan of operations. Every second seed has the feature `services`.
+/// Generates a seed's plan of operations. Every second seed has the feature `services`, and every fourth also stops and cleans up.
 pub fn operations(seed: u64, nodes: usize) -> Scenario {
     let mut topology = Topology::default();
     if seed % 2 == 1 {
@@ -37,7 +38,12 @@ pub fn operations(seed: u64, nodes: usize) -> Scenario {
         ..super::plan(topology, seed, nodes, Some(0))
     };
     let resources = Workload::of(&scenario).resources();
-    let mut dice = Dice { rng: Rng::new(seed ^ 0x0_9E4A_7E00), nodes: scenario.names(), resources };
+    let mut dice = Dice {
+        rng: Rng::new(seed ^ 0x0_9E4A_7E00),
+        nodes: scenario.names(),
+        resources,
+        has_stops: seed % 4 == 3,
+    };
     // About the time that an operation takes.
     let course = scenario.agents_take.unwrap_or(Duration::from_millis(200)) * 4;
     for start in (0..ROUNDS).map(|round| FIRST_AT + ROUND * round) {
@@ -91,7 +97,7 @@ impl Dice {
 
     fn task(&mut self, desk: &str, resource: String) -> Task {
         let node = self.node();
-        match self.rng.roll(12) {
+        match self.rng.roll(if self.has_stops { 12 } else { 9 }) {
             0 | 1 => Task::Restart(resource, self.rng.one_in(3).then_some(node)),
             2 | 3 => Task::RollingRestart(resource),
             4 | 5 => Task::Move(resource, self.rng.one_in(2).then_some(node)),
