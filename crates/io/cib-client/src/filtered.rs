@@ -23,7 +23,7 @@ const PING_TIMEOUT: Duration = Duration::from_secs(30);
 /// Limit on the rounds of [`valid_part`]. A removal can invalidate only the parent or a referring element.
 const PRUNING_ROUNDS_MAX: usize = 16;
 
-/// What ACLs keep from a user.
+/// The extent to which ACLs hide the CIB from a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Hidden {
     Nothing,

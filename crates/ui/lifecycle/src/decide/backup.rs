@@ -2,7 +2,8 @@
 //! The plans of `backup` and `restore`.
 //!
 //! A restored configuration is on the disks before the daemons start, so it keeps its compatibility level and its nodes' attributes.
-//! It has a [`Pause`] until `start`. That also marks the machines of an interrupted run, which a second one may overwrite.
+//! The restored CIB has `stop-all-resources` (a [`Pause`]) until `start`.
+//! That option also marks the machines of an interrupted run, which a second one may overwrite.
 
 use super::facts::{Machine, Survey};
 use super::invitation::Invitation;
@@ -63,7 +64,7 @@ pub struct Wish {
     pub backup: Backup,
     /// The nodes that get other addresses.
     pub moved: Vec<Spec>,
-    /// It takes the place of the backup's.
+    /// The witness that replaces the one in the backup.
     pub witness: Option<Invitation>,
     pub overwrites: bool,
 }
