@@ -120,6 +120,7 @@ fn a_server_that_cannot_start_is_reported_with_its_own_message() {
         let sound = std::fs::read_to_string(database.config(standby))?;
         std::fs::write(database.config(standby), sound + "shared_preload_libraries = 'missing'\n")?;
         kill_server(database, standby)?;
+        database.until_status_has("as before; correct the configuration")?;
         database.until_status_has("could not access file \"missing\"")
     });
 }

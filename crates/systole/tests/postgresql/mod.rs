@@ -176,7 +176,11 @@ fn an_administrators_mistakes_are_reported() {
         database.sql(primary, "ALTER SYSTEM SET synchronous_standby_names = ''")?;
         database.sql(primary, "SELECT pg_reload_conf()")?;
         database.until("the warning", || database.log(primary).contains("which was emptied"))?;
+        database.whole()?;
+        // The worker cannot tell whether the server has loaded a wrong file, so a reload follows each repair.
+        let loaded = database.sql(primary, "SELECT pg_conf_load_time()")?;
         database.sql(primary, "ALTER SYSTEM RESET ALL")?;
+        database.until_says(primary, &format!("SELECT pg_conf_load_time() > '{loaded}'"), "t")?;
         let in_file = "SELECT count(*) FROM pg_file_settings WHERE name = 'synchronous_standby_names' AND setting LIKE 'ANY 1%'";
         database.until_says(primary, in_file, "1")?;
         database.whole()?;

@@ -16,6 +16,11 @@ const LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// The age of the oldest message that can explain the present state.
 const MESSAGE_AGE: SignedDuration = SignedDuration::from_secs(15);
 
+/// Returns the fatal message that can explain the server's present state.
+pub fn recent_words(resource: &Resource) -> Option<String> {
+    last_words(resource, Timestamp::now() - MESSAGE_AGE)
+}
+
 #[derive(Default)]
 pub struct Explanation {
     /// The time since which the server neither streams nor leads.
@@ -46,7 +51,7 @@ impl Explanation {
             State::Connecting => unsettled > CONNECTION_TIME,
             _ => false,
         };
-        let read = || (state.clone(), Instant::now(), last_words(resource, Timestamp::now() - MESSAGE_AGE));
+        let read = || (state.clone(), Instant::now(), recent_words(resource));
         let said = is_logged.then(|| self.said.get_or_insert_with(read).2.clone());
         server::full_disk(resource).or(said.flatten())
     }

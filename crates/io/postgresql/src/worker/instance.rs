@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The running server, as the worker observes and controls it.
 
+use super::explanation::recent_words;
 use super::fallback;
 use super::launch::{exceeded_limits, launch, lowered_limits};
 use super::remote::Remote;
@@ -98,6 +99,8 @@ pub struct Instance<'r> {
     /// The limits that a standby needs, although the configuration has lowered them.
     raised: Vec<String>,
     start: Start,
+    /// The server's reason for refusing the configured settings.
+    refusal: Option<String>,
     checkpointed_at: Option<Instant>,
     limits_checked_at: Option<Instant>,
     unanswered: Unanswered,
@@ -110,6 +113,7 @@ impl<'r> Instance<'r> {
             account,
             phase: Phase::New,
             start: Start::Proved(Vec::new()),
+            refusal: None,
             child: None,
             postmaster: None,
             session: None,
@@ -138,6 +142,7 @@ impl<'r> Instance<'r> {
                 earlier.join(" ")
             ));
             (self.start, self.phase) = (Start::FallingBack(std::mem::take(earlier)), Phase::Stopped);
+            self.refusal = recent_words(self.resource);
         }
     }
 
@@ -146,8 +151,9 @@ impl<'r> Instance<'r> {
         let Start::Proved(earlier) = &self.start else { return None };
         (!earlier.is_empty()).then(|| {
             format!(
-                "its server did not start as configured, and runs with {} as before; correct the configuration, and restart it",
-                earlier.join(" ")
+                "its server did not start as configured, and runs with {} as before; correct the configuration, and restart it{}",
+                earlier.join(" "),
+                self.refusal.as_ref().map(|words| format!(". {words}")).unwrap_or_default()
             )
         })
     }
@@ -378,12 +384,16 @@ impl<'r> Instance<'r> {
     }
 
     /// Puts the primary's setting for standbys back into the file, as after `ALTER SYSTEM RESET ALL`. Any reload would let it commit alone.
+    ///
+    /// The server may have loaded the wrong file already, unseen: each process reads the file when it takes the signal (`PostgresMain` in
+    /// `postgres.c`), so the worker's idle session can show the right value while all others have the wrong one.
     pub fn keep_synchrony(&self) -> Result<()> {
         let (Some((_, values)), Phase::Primary(_)) = (&self.written, self.phase) else { return Ok(()) };
         if settings::restore_standbys(&self.resource.pgdata, values)
             .map_err(Error::during("write postgresql.auto.conf"))?
         {
             log("Restoring synchronous_standby_names, which was emptied or changed in postgresql.auto.conf");
+            self.postmaster.iter().for_each(|postmaster| postmaster.signal(Signal::SIGHUP));
         }
         Ok(())
     }
