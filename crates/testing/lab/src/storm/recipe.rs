@@ -141,7 +141,8 @@ const WITNESS: &[Part] = &[
     Part::Reader(&[1], "accept_invitation"),
     Part::Section("two-nodes", "7. Fence by watchdog"),
 ];
-const DATABASE_ON_TWO: &[Part] = &[Part::Section("recipe-postgresql", "On two servers")];
+const DATABASE_ON_TWO: &[Part] =
+    &[Part::Reader(&[1, 2, 3, 4], "use_other_release"), Part::Section("recipe-postgresql", "On two servers")];
 const BACKED_UP_DATABASE: &[Part] = &[
     Part::Reader(&[1, 2, 3, 4], "prepare_machine"),
     Part::Section("recipe-postgresql", "Set it up"),

@@ -3,31 +3,19 @@
 # PostgreSQL with pgBackRest, behind HAProxy and PgBouncer, and with a second client that strains replication and recovery.
 
 settings=/etc/postgresql/15/main/postgresql.conf
-pgdata=/var/lib/postgresql/15/main
 hosts='127.0.0.1 port=5000'
-
-as_postgres() { (cd / && runuser -u postgres -- env -u PGUSER "$@"); }
 
 prepare_image() {
     as_postgres "$bin"/pg_resetwal --wal-segsize=1 $pgdata
     echo 'shared_buffers = 16MB' > /etc/postgresql/15/main/conf.d/lab.conf
 }
 
-# On every machine. Another release of PostgreSQL takes the place of Debian's, under the same paths.
+# On every machine.
 prepare_machine() {
     ln -s /lab/archive /srv/backup
     install -d -o postgres /var/lib/postgresql/space
-    [ -d /lab/postgresql ] || return 0
-    systemctl stop 'postgresql*'
-    mv "$bin" "$bin.debian"
-    ln -s /lab/postgresql/bin "$bin"
-    ln -sf /lab/postgresql/bin/pgbackrest /usr/bin
-    rm -rf $pgdata
-    as_postgres "$bin"/initdb --no-sync --wal-segsize=1 $pgdata > /dev/null
-    rm $pgdata/*.conf && as_postgres touch $pgdata/postgresql.auto.conf
-    mkdir "/usr/lib/postgresql/$(cat $pgdata/PG_VERSION)"
-    ln -s "$bin" "/usr/lib/postgresql/$(cat $pgdata/PG_VERSION)/bin"
-    echo "unix_socket_directories = '/var/run/postgresql, /tmp'" >> $settings
+    use_other_release
+    [ ! -d /lab/postgresql ] || ln -sf /lab/postgresql/bin/pgbackrest /usr/bin
 }
 
 until_whole() { until [ "$(crm_mon -1A | grep -c 'db-readable.*2000')" = 2 ]; do sleep 1; done; }

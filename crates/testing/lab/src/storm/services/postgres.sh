@@ -7,8 +7,25 @@ settings=/srv/pg/postgresql.conf
 ports=5432
 unit=postgresql
 bin=/usr/lib/postgresql/15/bin
+pgdata=/var/lib/postgresql/15/main
 hosts=$address
 export PGPASSWORD=lab PGUSER=writer PGDATABASE=postgres PGCONNECT_TIMEOUT=2
+
+as_postgres() { (cd / && runuser -u postgres -- env -u PGUSER "$@"); }
+
+# Another release of PostgreSQL takes the place of Debian's, under the same paths.
+use_other_release() {
+    [ -d /lab/postgresql ] || return 0
+    systemctl stop 'postgresql*'
+    mv "$bin" "$bin.debian"
+    ln -s /lab/postgresql/bin "$bin"
+    rm -rf $pgdata
+    as_postgres "$bin"/initdb --no-sync --wal-segsize=1 $pgdata > /dev/null
+    rm $pgdata/*.conf && as_postgres touch $pgdata/postgresql.auto.conf
+    mkdir "/usr/lib/postgresql/$(cat $pgdata/PG_VERSION)"
+    ln -s "$bin" "/usr/lib/postgresql/$(cat $pgdata/PG_VERSION)/bin"
+    echo "unix_socket_directories = '/var/run/postgresql, /tmp'" >> $settings
+}
 
 # Takes a time limit and a statement.
 sql() { timeout "$1" $bin/psql -qAtX "host=$hosts target_session_attrs=read-write" -c "$2"; }
