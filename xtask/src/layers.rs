@@ -91,7 +91,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "advisor",
         "advice agents cib cib-client compat diagnostics history inspect ipc maintenance messages model node-state \
-         output reports scheduler shell-quoting status timeline xml",
+         operations output reports scheduler shell-quoting status timeline xml",
     ),
     (
         "config",
@@ -109,7 +109,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "lifecycle",
         "advice advisor agents cib-client cluster compat corosync-conf diagnostics ipc merge messages model \
-         operations output runtime scheduler witness-store xml",
+         operations output runtime scheduler witness witness-store xml",
     ),
     (
         "tune",
@@ -126,8 +126,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     (
         "witness",
-        "ipc cib cib-client cluster compat diagnostics messages model operations output runtime scheduler tls \
-         witness-server witness-store xml",
+        "ipc cib-client cluster compat diagnostics maintenance messages model operations output runtime scheduler tls \
+         witness-server witness-store",
     ),
     ("demo", "process-table model xml shell-quoting ipc watch web node-state"),
     (
@@ -148,7 +148,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "simulator",
         "model xml cib messages sys agents cluster runtime arbiter attrd based controld execd fenced pacemakerd \
-         sbd schedulerd triggers scheduler diagnostics operations checker rng replication",
+         sbd schedulerd triggers scheduler diagnostics advice operations checker rng replication",
     ),
     ("xtask", "model cib dev-support fuzz_targets"),
 ];

@@ -26,6 +26,8 @@ fn fencing_is_rehearsed() {
     assert!(cluster.is_up("n3"));
     cluster.tool_stdout("n1", "crm_standby", &["--node", "n3", "--update", "on"]).unwrap();
     cluster.settle(Duration::from_secs(30)).unwrap();
+    let (code, said, _) = rehearse(&["--for-real", "--dry-run", "n3"]);
+    assert!(code == Some(0) && said.contains("would switch n3 off") && cluster.is_up("n3"), "{said}");
     let (code, said, error) = rehearse(&["--for-real", "n3"]);
     assert_eq!(code, Some(0), "{said}{error}\n{}", town.logs());
     assert!(

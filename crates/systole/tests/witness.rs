@@ -126,6 +126,10 @@ fn a_witness_is_added_replaced_and_removed() -> Result<()> {
     pair.prints(&add.replace(" add ", " test "), 0, "refuses stale writes")?;
     pair.prints(&add.replace(" add ", " test ").replacen("echo ", "echo 0", 1), 69, "the key is wrong")?;
     pair.prints("systole witness test", 113, "has no witness")?;
+    std::fs::write(pair.0.root().join("shop.invitation"), format!("{add}\r\n"))?;
+    pair.prints("systole witness add shop.invitation --dry-run --json", 0, "\"result\": \"dry-run\"")?;
+    pair.prints("systole witness test - < shop.invitation", 0, "refuses stale writes")?;
+    pair.prints("systole witness add missing.invitation", 64, "a file with the invitation")?;
     ensure!(pair.place()?.is_none());
 
     let adding = pair.begin(&add)?;
@@ -133,7 +137,8 @@ fn a_witness_is_added_replaced_and_removed() -> Result<()> {
     pair.prints("systole witness test", 0, "refuses stale writes")?;
     pair.get_ready(&first, &place)?;
     ends(adding, 0, "n2 is ready")?;
-    pair.prints(&add, 113, "has a witness already")?;
+    pair.prints("systole witness add shop.invitation --json", 0, "\"result\": \"unchanged\"")?;
+    pair.prints(&add.replacen("echo ", "echo 0", 1), 113, "has a witness already")?;
     pair.prints("systole witness override --force", 113, "n2 is a member too")?;
     for (line, expected) in [
         ("systole witness", &*place.url),
@@ -147,6 +152,8 @@ fn a_witness_is_added_replaced_and_removed() -> Result<()> {
 
     pair.report("n2", Condition::Unreachable, &place, "no route")?;
     wait_for("the report", TIMEOUT, || Ok(pair.prints("systole witness", 0, "no route").ok()))?;
+    // Unlike a first attempt, a second one takes nothing back.
+    pair.prints(&format!("{add} --timeout 1s"), 124, "no route")?;
     let expected = "n2 cannot use the witness (it still uses the earlier witness): no route";
     pair.prints(&format!("{replace} --timeout 1s"), 124, expected)?;
     ensure!(pair.place()?.as_ref() == Some(&place) && first.record(&place).exists());
@@ -216,6 +223,34 @@ fn clusters_are_invited_listed_and_revoked() -> Result<()> {
     ends(spawn(witness(&host.folder.join("missing"), "list"))?, 69, "no witness has run").map(drop)
 }
 
+/// Runs `invite` in `folder` with a terminal as its output, and returns what that has shown.
+fn invite_at_a_terminal(host: &Host, folder: &Path, name: &str, code: i32) -> Result<String> {
+    let terminal = nix::pty::openpty(None, None)?;
+    let mut command = witness(&host.folder, &format!("invite {name} --address 127.0.0.1"));
+    let status = command.current_dir(folder).stdout(terminal.slave).stderr(Stdio::null()).status()?;
+    drop(command);
+    ensure!(status.code() == Some(code), "{status}");
+    // The end of a terminal's output is an error.
+    Ok(BufReader::new(std::fs::File::from(terminal.master)).lines().map_while(Result::ok).collect())
+}
+
+#[test]
+fn a_terminal_is_not_shown_the_key() -> Result<()> {
+    let (host, folder) = (Host::start(None)?, tempfile::tempdir()?);
+    let shown = invite_at_a_terminal(&host, folder.path(), "shop", 0)?;
+    let file = folder.path().join("shop.invitation");
+    let invitation = std::fs::read_to_string(&file)?;
+    let key = invitation.split(' ').nth(1).context("no key")?;
+    ensure!(shown.contains("systole witness add shop.invitation") && !shown.contains(key), "{shown}");
+    ensure!(file.metadata()?.mode() & 0o777 == 0o600);
+    invite_at_a_terminal(&host, folder.path(), "shop", 73)?;
+    ensure!(std::fs::read_to_string(&file)? == invitation);
+    std::fs::remove_file(&file)?;
+    invite_at_a_terminal(&host, folder.path(), "shop", 108)?;
+    ensure!(!file.exists());
+    Ok(())
+}
+
 /// As with systemd's `DynamicUser=`, the owner cannot pass through the parent folder.
 #[test]
 fn root_acts_as_the_owner_of_the_folder() -> Result<()> {
@@ -224,7 +259,11 @@ fn root_acts_as_the_owner_of_the_folder() -> Result<()> {
         return Ok(());
     }
     let host = Host::start(Some(NOBODY))?;
-    host.invite("shop")?;
+    let own = tempfile::tempdir()?;
+    invite_at_a_terminal(&host, own.path(), "shop", 0)?;
+    std::fs::remove_file(own.path().join("shop.invitation"))?;
+    invite_at_a_terminal(&host, own.path(), "shop", 108)?;
+    ensure!(own.path().read_dir()?.next().is_none());
     for file in ["witness.key", "clusters/shop/key"] {
         ensure!(host.folder.join(file).metadata()?.uid() == NOBODY, "{file}");
     }

@@ -30,6 +30,7 @@ pub mod live;
 mod location;
 mod masked;
 mod node_level;
+mod password;
 mod remote_cib;
 mod schema_errors;
 mod session;
@@ -44,7 +45,8 @@ pub use document::{
 pub use location::{CibLocation, ShadowNameError, make_shadow_folder, shadow_file};
 pub use masked::{masked_values, without_masked_changes};
 pub use node_level::{initial_cib, node_level};
-pub use remote_cib::{RemoteCib, RemoteError, ask_for_password};
+pub use password::{ask_for_password, read_secret};
+pub use remote_cib::{RemoteCib, RemoteError};
 pub use schema_errors::{issue_line, schema_errors};
 pub use session::{CibSession, Refused};
 pub use write::{WriteError, bytes_for, bytes_of, replace_file};

@@ -3,11 +3,10 @@
 //! `CIB_encrypted` and `CIB_verify_server`. Prompts for the password if it is not set.
 
 use super::location::{Environment, process_variable, set};
+use super::password::ask_for_password;
 use messages::cib::{CibMessageError, Command, Reply};
 use model::{ExitCode, parse_bool};
-use nix::sys::termios::{LocalFlags, SetArg, tcgetattr, tcsetattr};
 use remote::{Connection, LinkError, Settings, SettingsError, TlsCredentials, TlsSide};
-use std::io::{BufRead, Write, stderr, stdin};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -217,33 +216,6 @@ fn password() -> Result<String, RemoteError> {
     }
     let password = ask_for_password("Password: ").map_err(RemoteError::Password)?;
     Ok(TYPED.get_or_init(|| password).clone())
-}
-
-/// Reads a line from standard input, without an echo on a terminal.
-pub fn ask_for_password(prompt: &str) -> std::io::Result<String> {
-    const LINE_BYTES_MAX: u64 = 1 << 20;
-    let mut errors = stderr().lock();
-    let input = stdin();
-    // Without a terminal there is no echo to disable.
-    let before = tcgetattr(&input).ok();
-    if let Some(before) = &before {
-        let mut silent = before.clone();
-        silent.local_flags.remove(LocalFlags::ECHO);
-        tcsetattr(&input, SetArg::TCSANOW, &silent)?;
-    }
-    let mut line = String::new();
-    // The echo is off by the time of the prompt.
-    let read = write!(errors, "{prompt}")
-        .and_then(|()| errors.flush())
-        .and_then(|()| std::io::Read::take(input.lock(), LINE_BYTES_MAX).read_line(&mut line));
-    if let Some(before) = &before {
-        tcsetattr(&input, SetArg::TCSANOW, before)?;
-        writeln!(errors)?;
-    }
-    match read? {
-        0 => Err(std::io::ErrorKind::UnexpectedEof.into()),
-        _ => Ok(line.trim_end_matches(['\n', '\r']).to_owned()),
-    }
 }
 
 #[cfg(test)]

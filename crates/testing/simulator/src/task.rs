@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The operations that a scenario can run, and their syntax.
 
+use operations::core::witness::{Change, Intent};
 use operations::{CleanUp, Job, Operation, Restart};
 use std::fmt;
+
+/// The part of a simulated record's URL before its number.
+pub(crate) const WITNESS_FOLDER: &str = "witness";
 
 /// A command that changes the running cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -14,6 +18,10 @@ pub enum Task {
     /// Begins or ends the maintenance of the cluster.
     Maintain(bool),
     ConfirmOff(String),
+    /// Adds, replaces or removes the witness.
+    Witness(Option<Intent>),
+    /// Tests a node's fence device for real.
+    Prove(String),
     /// A resource, on one node or wherever it runs.
     Restart(String, Option<String>),
     RollingRestart(String),
@@ -37,6 +45,10 @@ impl Task {
             ["cleanup", resource @ ..] if resource.len() < 2 => Task::CleanUp(resource.first().map(own)),
             ["maintenance", word @ ("on" | "off")] => Task::Maintain(*word == "on"),
             ["confirm-off", node] => Task::ConfirmOff(own(node)),
+            ["witness", "add"] => Task::Witness(Some(Intent::Add)),
+            ["witness", "replace"] => Task::Witness(Some(Intent::Replace)),
+            ["witness", "remove"] => Task::Witness(None),
+            ["prove", node] => Task::Prove(own(node)),
             ["roll", resource] => Task::RollingRestart(own(resource)),
             ["move", resource, node @ ..] if node.len() < 2 => {
                 Task::Move(own(resource), node.first().map(own))
@@ -58,6 +70,11 @@ impl Task {
             Task::CleanUp(resource) => Operation::CleanUp(CleanUp { resource, ..CleanUp::default() }),
             Task::Maintain(is_on) => Operation::Maintenance { name: None, is_on },
             Task::ConfirmOff(node) => Operation::ConfirmOff { node },
+            Task::Witness(None) => Operation::Witness(Change::Remove),
+            Task::Witness(Some(intent)) => {
+                Operation::Witness(Change::Adopt { intent, folder: WITNESS_FOLDER.to_owned() })
+            }
+            Task::Prove(node) => Operation::Prove { node: node.into(), by_watchdog: false },
             Task::Restart(resource, node) => {
                 Operation::Restart(Restart { resource, node, ..Restart::default() })
             }
@@ -82,6 +99,10 @@ impl fmt::Display for Task {
             Task::CleanUp(Some(resource)) => write!(f, "cleanup {resource}"),
             Task::Maintain(is_on) => write!(f, "maintenance {}", if *is_on { "on" } else { "off" }),
             Task::ConfirmOff(node) => write!(f, "confirm-off {node}"),
+            Task::Witness(Some(Intent::Add)) => write!(f, "witness add"),
+            Task::Witness(Some(Intent::Replace)) => write!(f, "witness replace"),
+            Task::Witness(None) => write!(f, "witness remove"),
+            Task::Prove(node) => write!(f, "prove {node}"),
             Task::Restart(resource, None) => write!(f, "restart {resource}"),
             Task::Restart(resource, Some(node)) => write!(f, "restart {resource} {node}"),
             Task::RollingRestart(resource) => write!(f, "roll {resource}"),

@@ -6,21 +6,18 @@
 
 use super::revisions::revision_of;
 use advice::plan::{Effect, Plan};
-use cib_client::CibLocation;
 use cib_client::filtered::{is_filtered, without_definition_changes};
 use diagnostics::Failure;
 use model::status::base_name;
 use model::{ExitCode, RevisionId};
-use operations::{Connection, Event, Follow, Guard, Job, Operation, listed};
+use operations::{Connection, Equipment, Event, Follow, Guard, Operation, is_live};
 use output::command_line::CommonOptions;
-use output::confirm::{Consent, confirm};
+use output::confirm::Consent;
+use output::course::{self, End, Log, Need, Procedure};
 use output::{Entry, Message, Output, style};
 use reports::plan::{Prediction, Status, predict};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
-
-/// Limit on the repetitions for concurrent changes.
-const ATTEMPTS_MAX: usize = 100;
 
 // The options of all commands that change the configuration. A doc comment would become their description.
 #[derive(Clone, Debug, clap::Args)]
@@ -64,75 +61,167 @@ impl<'e> Proposal<'e> {
     }
 }
 
-/// Whether a cluster acts on the CIB that the environment selects.
-pub(super) fn is_live() -> bool {
-    matches!(CibLocation::from_environment(), Ok(CibLocation::Live | CibLocation::Remote))
-}
-
 pub(super) fn commit(
     change: Proposal<'_>,
     options: &ChangeOptions,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
-    let (consent, style) = (options.consent, style(out, options.common.is_to_file()));
-    let mut connection = Connection::new(&change.client);
-    let mut report = Report {
+    let mut commit = Commit {
+        connection: Connection::new(&change.client),
+        unstopped: change.stopped_first.clone().filter(|_| is_live()),
         change: &change,
-        notes: Vec::new(),
+        options,
+        draft: None,
+        stopped_despite: None,
         prediction: None,
         shown: String::new(),
-        steps: Vec::new(),
+        revision: None,
     };
-    let mut accepted = BTreeSet::new();
-    let mut unstopped = change.stopped_first.as_ref().filter(|_| is_live());
-    let mut has_stopped = false;
-    for _ in 0..ATTEMPTS_MAX {
-        let current = connection.read()?;
-        let (mut new, notes) = (change.edit)(&current, out)?;
-        report.notes = change.notes.iter().chain(&change.doubts).cloned().chain(notes).collect();
+    let ended = course::run(&mut commit, options.consent, out);
+    if let Some(plan) = commit.prediction.as_ref().and_then(Message::entry) {
+        out.add_once(plan);
+    }
+    let revisions = [("base", change.base_id), ("undoes", change.undoes), ("revision", commit.revision)];
+    if revisions.iter().any(|(_, id)| id.is_some()) {
+        let add = |entry: Entry, (name, id): (&str, Option<RevisionId>)| {
+            entry.attr_opt(name, id.map(|id| id.to_string()))
+        };
+        out.add_once(revisions.into_iter().fold(Entry::new("change"), add));
+    }
+    ended.map(|_| ExitCode::OK)
+}
+
+struct Commit<'c> {
+    change: &'c Proposal<'c>,
+    options: &'c ChangeOptions,
+    connection: Connection,
+    draft: Option<Draft>,
+    /// The resource that has yet to be stopped.
+    unstopped: Option<String>,
+    /// The risks of the plan for which it was stopped.
+    stopped_despite: Option<BTreeSet<String>>,
+    /// Text shows each new plan at once; the other formats have only the last.
+    prediction: Option<Prediction>,
+    /// The text that was printed last.
+    shown: String,
+    /// The result of the write.
+    revision: Option<RevisionId>,
+}
+
+/// The change as it was last planned.
+struct Draft {
+    current: Element,
+    new: Element,
+    risks: BTreeSet<String>,
+    awaited: Option<Vec<String>>,
+}
+
+impl Procedure for Commit<'_> {
+    const REPLANS: bool = true;
+
+    fn plan(&mut self, log: &mut Log<'_, '_>) -> Result<Need, Failure> {
+        let (change, current) = (self.change, self.connection.read()?);
+        let (mut new, notes) = (change.edit)(&current, log.out)?;
+        let notes = Vec::from_iter(change.notes.iter().chain(&change.doubts).cloned().chain(notes));
+        log.record(notes.clone());
         if new == current {
-            report.prediction = None;
-            return report.end("unchanged", None, out);
+            self.prediction = None;
+            return self.show(&notes, log.out).map(|()| Need::Nothing);
         }
         check_complete(&current, &new, &change.partial)?;
-        let is_filtered = is_filtered(connection.access()?, &current);
+        let is_filtered = is_filtered(self.connection.access()?, &current);
         let view = match is_filtered {
             true => without_definition_changes(current.clone(), reports::now()),
             false => current.clone(),
         };
         let configuration = new.child_or_insert("configuration").clone();
-        let prediction = predict(&view, configuration, Status::Present, is_filtered, style, out)?;
-        let (risks, awaited) =
-            (risks(&prediction, &change, &new), awaited(prediction.plan(), &current, &new));
+        let style = style(log.out, self.options.common.is_to_file());
+        let prediction = predict(&view, configuration, Status::Present, is_filtered, style, log.out)?;
+        let (risks, awaited) = (risks(&prediction, change, &new), awaited(prediction.plan(), &current, &new));
         // What is left after the stop is a part of the plan that was shown.
-        if !(has_stopped && risks.is_subset(&accepted)) {
-            report.prediction = Some(prediction);
-            report.show(out)?;
+        if !self.stopped_despite.as_ref().is_some_and(|shown| risks.is_subset(shown)) {
+            self.prediction = Some(prediction);
+            self.show(&notes, log.out)?;
         }
-        if consent.dry_run {
-            connection.check(&current, &new)?;
-            return report.end("dry-run", None, out);
+        let need = Need::Change(Vec::from_iter(risks.clone()));
+        self.draft = Some(Draft { current, new, risks, awaited });
+        Ok(need)
+    }
+
+    fn check(&mut self) -> Result<(), Failure> {
+        self.draft.iter().try_for_each(|draft| self.connection.check(&draft.current, &draft.new))
+    }
+
+    fn carry_out(&mut self, log: &mut Log<'_, '_>) -> Result<Option<End>, Failure> {
+        let Some(Draft { current, new, risks, awaited }) = self.draft.take() else { return Ok(None) };
+        if let Some(name) = self.unstopped.take() {
+            self.connection.check(&current, &new)?;
+            follow(Operation::Stop { resources: vec![name] }, log)?;
+            self.stopped_despite = Some(risks);
+            return Ok(None);
         }
-        if !consent.yes && !risks.is_subset(&accepted) {
-            connection.check(&current, &new)?;
-            confirm(&listed(&risks), out).inspect_err(|_| report.add_plan(out))?;
-            accepted = risks;
-        } else if let Some(name) = unstopped.take() {
-            connection.check(&current, &new)?;
-            report.follow(Operation::Stop { resources: vec![name.clone()] }, out)?;
-            (accepted, has_stopped) = (risks, true);
-        } else if connection.write(&current, &new, Guard::Configuration)? {
-            let before = revision_of(&current);
-            let raise = i32::from(new.child("configuration") != current.child("configuration"));
-            let revision = RevisionId { epoch: before.epoch.saturating_add(raise), ..before };
-            report.end("applied", Some(revision), out)?;
-            return match awaited.filter(|_| is_live() && !options.no_wait) {
-                Some(resources) => report.settle(resources, revision, out),
-                None => Ok(ExitCode::OK),
-            };
+        if !self.connection.write(&current, &new, Guard::Configuration)? {
+            return Ok(None);
+        }
+        let before = revision_of(&current);
+        let raise = i32::from(new.child("configuration") != current.child("configuration"));
+        let revision =
+            *self.revision.insert(RevisionId { epoch: before.epoch.saturating_add(raise), ..before });
+        log.step(format!("Applied as revision {revision}"));
+        match awaited.filter(|_| is_live()) {
+            Some(_) if self.options.no_wait => Ok(Some(End::Started)),
+            Some(resources) => settle(resources, revision, log).map(Some),
+            None => Ok(Some(End::Done)),
         }
     }
-    Err(Failure::new(ExitCode::TIMEOUT, "the configuration keeps changing; nothing was changed"))
+
+    /// Once the change is written, its steps have said all.
+    fn close(&mut self, end: End, out: &mut Output<'_>) -> Result<(), Failure> {
+        if self.revision.is_some() { Ok(()) } else { end.say(out) }
+    }
+}
+
+impl Commit<'_> {
+    fn show(&mut self, notes: &[String], out: &mut Output<'_>) -> Result<(), Failure> {
+        let undoing = self.change.undoes.map(|id| format!("Undoing revision {id}\n\n"));
+        let base = self.change.base_id.map(|id| format!("Applying the changes to revision {id}\n\n"));
+        let plan = self.prediction.as_ref().map(|prediction| prediction.text(false));
+        let heading = undoing.or(base).filter(|_| plan.is_some());
+        let notes = notes.iter().map(|note| format!("note: {note}\n"));
+        let text: String = heading.into_iter().chain(plan).chain(notes).collect();
+        if out.is_text() && text != self.shown {
+            if !self.shown.is_empty() {
+                out.print("\nThe cluster has changed meanwhile.\n")?;
+            }
+            out.print(&text)?;
+        }
+        self.shown = text;
+        out.flush()
+    }
+}
+
+fn follow(operation: Operation, log: &mut Log<'_, '_>) -> Result<(), Failure> {
+    // The notes of a stop are about a resource that stays.
+    let has_notes = !matches!(operation, Operation::Stop { .. });
+    operations::run(&operation.into(), &mut Equipment::default(), Follow::ToEnd, &mut |event| {
+        if has_notes || !matches!(event, Event::Note(_)) {
+            event.line().into_iter().for_each(|line| log.step(line));
+        }
+    })
+}
+
+fn settle(resources: Vec<String>, revision: RevisionId, log: &mut Log<'_, '_>) -> Result<End, Failure> {
+    let Err(failure) = follow(Operation::Settle { resources }, log) else {
+        return End::Done.say(log.out).map(|()| End::Done);
+    };
+    let reason = failure.text.clone().unwrap_or_else(|| failure.code.to_string());
+    // As without quorum: the change is made, and nothing shows that it has failed.
+    if failure.code == ExitCode::UNSATISFIED {
+        log.out.warn(format_args!("warning: {reason}"));
+        return Ok(End::Unconfirmed);
+    }
+    let text = format!("{reason}; the change stays, and 'systole config undo {revision}' takes it back");
+    Err(Failure { text: Some(text), ..failure })
 }
 
 /// Refuses to create an element from a view that lacks a part of it, such as its password.
@@ -198,99 +287,4 @@ fn risks(prediction: &Prediction, change: &Proposal<'_>, new: &Element) -> BTree
     let restless = plan.prevents_settling().then(|| "the cluster would not settle".to_owned());
     let dangers = prediction.dangers().map(|danger| format!("new danger: {danger}"));
     interrupted.chain(fenced).chain(restless).chain(dangers).chain(change.doubts.clone()).collect()
-}
-
-/// The output. Text shows each new plan at once; the other formats have only the last.
-struct Report<'c> {
-    change: &'c Proposal<'c>,
-    notes: Vec<String>,
-    prediction: Option<Prediction>,
-    /// The text that was printed last.
-    shown: String,
-    /// The progress of the operations.
-    steps: Vec<String>,
-}
-
-impl Report<'_> {
-    fn show(&mut self, out: &mut Output<'_>) -> Result<(), Failure> {
-        let undoing = self.change.undoes.map(|id| format!("Undoing revision {id}\n\n"));
-        let base = self.change.base_id.map(|id| format!("Applying the changes to revision {id}\n\n"));
-        let plan = self.prediction.as_ref().map(|prediction| prediction.text(false));
-        let heading = undoing.or(base).filter(|_| plan.is_some());
-        let notes = self.notes.iter().map(|note| format!("note: {note}\n"));
-        let text: String = heading.into_iter().chain(plan).chain(notes).collect();
-        if out.is_text() && text != self.shown {
-            if !self.shown.is_empty() {
-                out.print("\nThe cluster has changed meanwhile.\n")?;
-            }
-            out.print(&text)?;
-        }
-        self.shown = text;
-        out.flush()
-    }
-
-    fn follow(&mut self, operation: Operation, out: &mut Output<'_>) -> Result<(), Failure> {
-        // The notes of a stop are about a resource that stays.
-        let has_notes = !matches!(operation, Operation::Stop { .. });
-        operations::run(&Job { operation, timeout: None }, Follow::ToEnd, &mut |event| {
-            let is_shown = has_notes || !matches!(event, Event::Note(_));
-            let Some(line) = event.line().filter(|_| is_shown) else { return };
-            // The operation goes on without a terminal.
-            let _ = out.info(&line).and_then(|()| out.flush());
-            self.steps.push(line);
-        })
-    }
-
-    fn settle(
-        &mut self,
-        resources: Vec<String>,
-        revision: RevisionId,
-        out: &mut Output<'_>,
-    ) -> Result<ExitCode, Failure> {
-        out.flush()?;
-        let result = self.follow(Operation::Settle { resources }, out);
-        let word = match &result {
-            Ok(()) => "done",
-            // As without quorum: the change is made, and nothing shows that it has failed.
-            Err(failure) if failure.code == ExitCode::UNSATISFIED => "unknown",
-            Err(_) => "failed",
-        };
-        let steps = self.steps.drain(..).map(|line| Entry::new("step").text(line));
-        out.add_once(Entry::new("operation").attr("result", word).items(steps));
-        let Err(failure) = result else { return out.info("Done").map(|()| ExitCode::OK) };
-        let reason = failure.text.clone().unwrap_or_else(|| failure.code.to_string());
-        if failure.code == ExitCode::UNSATISFIED {
-            out.warn(format_args!("warning: {reason}"));
-            return Ok(ExitCode::OK);
-        }
-        let text = format!("{reason}; the change stays, and 'systole config undo {revision}' takes it back");
-        Err(Failure { text: Some(text), ..failure })
-    }
-
-    fn add_plan(&self, out: &mut Output<'_>) {
-        if let Some(plan) = self.prediction.as_ref().and_then(Message::entry) {
-            out.add_once(plan);
-        }
-    }
-
-    fn end(
-        &mut self,
-        result: &str,
-        revision: Option<RevisionId>,
-        out: &mut Output<'_>,
-    ) -> Result<ExitCode, Failure> {
-        self.show(out)?;
-        self.add_plan(out);
-        let text = |id: Option<RevisionId>| id.map(|id| id.to_string());
-        let entry = Entry::new("change").attr("result", result).attr_opt("base", text(self.change.base_id));
-        let entry = entry.attr_opt("undoes", text(self.change.undoes)).attr_opt("revision", text(revision));
-        let entry = entry.items(self.steps.drain(..).map(|line| Entry::new("step").text(line)));
-        out.add_once(entry.items(self.notes.iter().map(|note| Entry::new("note").text(note))));
-        match (revision, &self.prediction) {
-            (Some(revision), _) => out.info(format_args!("Applied as revision {revision}"))?,
-            (None, Some(_)) => out.info("Dry run; nothing was changed")?,
-            (None, None) => out.info("Nothing to do")?,
-        }
-        Ok(ExitCode::OK)
-    }
 }

@@ -13,6 +13,8 @@ use diagnostics::Failure;
 use messages::cib::{Command, option};
 use model::{CompatLevel, ExitCode, FeatureSet, WallTime};
 use output::command_line::{CommonOptions, Tool};
+use output::confirm::Consent;
+use output::course::{self, End, Log, Need, Procedure};
 use output::{Entry, Message, Output};
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -49,6 +51,9 @@ struct Options {
     /// Raise it although a node could not be checked, or a program would stop working
     #[arg(short = 'f', long, requires = "raise")]
     force: bool,
+    /// Check the raise, and change nothing
+    #[arg(short = 'n', long, requires = "raise")]
+    dry_run: bool,
     /// Print only the level
     #[arg(short = 'q', long)]
     quiet: bool,
@@ -75,13 +80,39 @@ fn work(options: &Options, host: &Host, out: &mut Output<'_>) -> Result<ExitCode
         }
     };
     let mut report = Report::new(&cib, host)?;
-    if let Some(target) = options.raise.filter(|target| *target != report.level) {
-        report.check_raise(target, options.force)?;
-        set_level(target)?;
-        report.level = target;
+    match options.raise {
+        Some(target) => {
+            let consent = Consent { dry_run: options.dry_run, yes: false };
+            course::run(&mut Raise { report: &mut report, target, force: options.force }, consent, out)?;
+        }
+        None => out.emit(&report)?,
     }
-    out.emit(&report)?;
     Ok(ExitCode::OK)
+}
+
+struct Raise<'r> {
+    report: &'r mut Report,
+    target: CompatLevel,
+    force: bool,
+}
+
+impl Procedure for Raise<'_> {
+    fn plan(&mut self, _: &mut Log<'_, '_>) -> Result<Need, Failure> {
+        if self.target == self.report.level {
+            return Ok(Need::Nothing);
+        }
+        self.report.check_raise(self.target, self.force).map(|()| Need::Change(Vec::new()))
+    }
+
+    fn carry_out(&mut self, _: &mut Log<'_, '_>) -> Result<Option<End>, Failure> {
+        set_level(self.target)?;
+        self.report.level = self.target;
+        Ok(Some(End::Done))
+    }
+
+    fn close(&mut self, end: End, out: &mut Output<'_>) -> Result<(), Failure> {
+        if end == End::DryRun { end.say(out) } else { out.emit(self.report) }
+    }
 }
 
 fn set_level(level: CompatLevel) -> Result<(), Failure> {

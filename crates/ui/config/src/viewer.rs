@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `systole viewer`: gives a user or group the role that reads all but secrets. The CIB manager masks those (`cib::acl`).
 
-use crate::commit::{ChangeOptions, Proposal, commit, is_live};
+use crate::commit::{ChangeOptions, Proposal, commit};
 use cib::acl::{self, Acl};
 use clap::Parser;
 use diagnostics::Failure;
@@ -9,6 +9,7 @@ use merge::safeguards::{VIEWER_ROLE, is_of_viewers};
 use model::ExitCode;
 use model::options::cluster::{ENABLE_ACL, NOTIFY_SMTP, NOTIFY_WEBHOOK, WITNESS_SECRET};
 use operations::core::pairs::with_option;
+use operations::is_live;
 use operations::{Connection, listed};
 use output::command_line::Tool;
 use output::{Entry, Output};

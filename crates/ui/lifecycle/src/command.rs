@@ -4,7 +4,6 @@
 use crate::agent::files;
 use crate::course;
 use crate::decide::facts::Survey;
-use crate::decide::invitation::Invitation;
 use crate::decide::plan::Plan;
 use crate::decide::request::{File, Request, Secret};
 use crate::decide::spec::{self, Spec};
@@ -18,10 +17,8 @@ use output::Output;
 use output::command_line::{CommonOptions, Tool};
 use output::confirm::Consent;
 use std::collections::BTreeMap;
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
-
-const SECRET_BYTES_MAX: u64 = 16 << 10;
+use witness::Invitation;
 
 /// Create, prove, stop and start a cluster; change its nodes and links
 ///
@@ -133,7 +130,10 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         Subcommand::Restore => (plan_restoration(options, &mut fleet)?, false),
         _ => (plan_change(subcommand, options, &mut fleet)?, false),
     };
-    let code = course::run(plan, &mut fleet, options.consent, out)?;
+    let code = match course::run(plan, &mut fleet, options.consent, out)? {
+        output::course::End::Started => ExitCode::NOT_YET_IN_EFFECT,
+        _ => ExitCode::OK,
+    };
     if is_partial {
         Err(Failure::new(ExitCode::ERROR, "not all nodes were reached: repeat this when they are back"))
     } else {
@@ -167,14 +167,9 @@ impl Options {
     /// The invitation has a key, so it is no argument: other users can read those.
     fn invitation(&self) -> Result<Option<Invitation>, Failure> {
         let Some(path) = &self.witness else { return Ok(None) };
-        // The path is not shown, since it may be the invitation itself.
-        let unreadable = |why: &str| {
+        Invitation::read(path).map(Some).map_err(|why| {
             Failure::new(ExitCode::NOINPUT, format_args!("--witness needs a file with the invitation: {why}"))
-        };
-        let text = read_secret(path).map_err(|error| unreadable(&diagnostics::os_error_text(&error)))?;
-        Invitation::parse(&text)
-            .map(Some)
-            .ok_or_else(|| unreadable("expected a line that begins with echo, as invite prints it"))
+        })
     }
 
     fn bucket_key(&self) -> Result<Option<Secret>, Failure> {
@@ -183,18 +178,12 @@ impl Options {
         let unreadable = |why: &str| {
             Failure::new(ExitCode::NOINPUT, format_args!("--key-file needs a file with the key: {why}"))
         };
-        let text = read_secret(path).map_err(|error| unreadable(&diagnostics::os_error_text(&error)))?;
+        let text =
+            cib_client::read_secret(path).map_err(|error| unreadable(&diagnostics::os_error_text(&error)))?;
         let key = text.lines().next().map(str::trim).filter(|line| line.contains(':'));
         Ok(Some(Secret(
             key.ok_or_else(|| unreadable("expected ACCESS_KEY_ID:SECRET_ACCESS_KEY"))?.to_owned(),
         )))
-    }
-}
-
-fn read_secret(path: &Path) -> std::io::Result<String> {
-    match path.to_str() {
-        Some("-") => std::io::read_to_string(std::io::stdin().take(SECRET_BYTES_MAX)),
-        _ => std::io::read_to_string(std::fs::File::open(path)?.take(SECRET_BYTES_MAX)),
     }
 }
 

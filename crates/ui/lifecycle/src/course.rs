@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The course of every subcommand: findings, plan, question, progress and result.
+//! A plan as a procedure of the command line.
 
 use crate::decide::plan::{Plan, Step};
 use crate::decide::request::Request;
@@ -7,29 +7,21 @@ use crate::decide::retime::{self, Retiming};
 use crate::fleet::Fleet;
 use diagnostics::Failure;
 use model::ExitCode;
-use output::confirm::{Consent, confirm};
+use output::confirm::Consent;
+use output::course::{self, End, Log, Need, Procedure};
 use output::{Entry, Output};
 
-pub fn run(
-    mut plan: Plan,
-    fleet: &mut Fleet,
-    consent: Consent,
-    out: &mut Output<'_>,
-) -> Result<ExitCode, Failure> {
-    if !plan.steps.is_empty() {
-        plan.note_lost(&fleet.lost_probes(&plan.probes)?);
-    }
-    let mut done = 0;
-    let ended = show(&plan, out).and_then(|()| {
-        if plan.steps.is_empty() || consent.dry_run {
-            return Ok(ExitCode::OK);
-        }
-        if !consent.yes && !plan.risk.is_empty() {
-            confirm(&plan.risk, out)?;
-        }
-        carry_out(&plan, fleet, &mut done, out)
-    });
-    out.add_once(report(&plan, done));
+struct Execution<'f> {
+    plan: Plan,
+    fleet: &'f mut Fleet,
+    /// The number of steps that have succeeded.
+    done: usize,
+}
+
+pub fn run(plan: Plan, fleet: &mut Fleet, consent: Consent, out: &mut Output<'_>) -> Result<End, Failure> {
+    let mut execution = Execution { plan, fleet, done: 0 };
+    let ended = course::run(&mut execution, consent, out);
+    out.add_once(report(&execution.plan, execution.done));
     ended
 }
 
@@ -37,55 +29,61 @@ pub fn run(
 pub fn retime(wish: &Retiming, consent: Consent, out: &mut Output<'_>) -> Result<bool, Failure> {
     let mut fleet = Fleet::default();
     let plan = retime::plan(wish, &fleet.survey_cluster(None, &[])?).unwrap_or_else(Plan::refused);
-    let changes = !plan.steps.is_empty() && !consent.dry_run;
-    run(plan, &mut fleet, consent, out).map(|_| changes)
+    run(plan, &mut fleet, consent, out).map(|end| end == End::Done)
 }
 
-/// Fails if there is an obstacle.
-fn show(plan: &Plan, out: &mut Output<'_>) -> Result<(), Failure> {
-    plan.summary.iter().try_for_each(|line| out.info(line))?;
-    plan.warnings.iter().try_for_each(|line| out.info(format_args!("warning: {line}")))?;
-    if !plan.obstacles.is_empty() {
-        return Err(plan
-            .obstacles
-            .iter()
-            .fold(Failure::new(ExitCode::UNSATISFIED, "nothing was changed"), Failure::with_detail));
+impl Procedure for Execution<'_> {
+    fn plan(&mut self, log: &mut Log<'_, '_>) -> Result<Need, Failure> {
+        let plan = &mut self.plan;
+        if !plan.steps.is_empty() {
+            plan.note_lost(&self.fleet.lost_probes(&plan.probes)?);
+        }
+        let warnings = plan.warnings.iter().map(|line| format!("warning: {line}"));
+        let notes = Vec::from_iter(plan.summary.iter().cloned().chain(warnings));
+        notes.iter().try_for_each(|line| log.out.info(line))?;
+        log.record(notes);
+        if !plan.obstacles.is_empty() {
+            let refusal = Failure::new(ExitCode::UNSATISFIED, "nothing was changed");
+            return Err(plan.obstacles.iter().fold(refusal, Failure::with_detail));
+        }
+        if plan.steps.is_empty() {
+            return Ok(Need::Nothing);
+        }
+        log.out.info("Plan:")?;
+        for (number, step) in (1..).zip(&plan.steps) {
+            log.out.info(format_args!("{number:>3}. {}", step.title))?;
+        }
+        Ok(Need::Change(Vec::from_iter((!plan.risk.is_empty()).then(|| plan.risk.clone()))))
     }
-    if plan.steps.is_empty() {
-        return out.info("Nothing to do");
-    }
-    out.info("Plan:")?;
-    (1..)
-        .zip(&plan.steps)
-        .try_for_each(|(number, step)| out.info(format_args!("{number:>3}. {}", step.title)))
-}
 
-fn carry_out(
-    plan: &Plan,
-    fleet: &mut Fleet,
-    done: &mut usize,
-    out: &mut Output<'_>,
-) -> Result<ExitCode, Failure> {
-    for (number, step) in (1..).zip(&plan.steps) {
-        out.info(format_args!("Step {number} of {}: {}", plan.steps.len(), step.title))?;
-        out.flush()?;
-        let remarks = fleet.execute(step).map_err(|failure| {
-            let text = match step.has(|it| matches!(it, Request::Drill { .. })) {
-                true => "the fencing tests have passed, but the drill has not".to_owned(),
-                false => format!("stopped in step {number}; correct that, and run the same command again"),
-            };
-            Failure::new(failure.code, text).with_detail(failure.text.unwrap_or_default())
-        })?;
-        remarks.iter().try_for_each(|line| out.info(format_args!("{}", format!("  {line}").trim_end())))?;
-        out.add(remarks.iter().map(|line| Entry::new("remark").attr("step", number).text(line)));
-        *done += 1;
+    fn carry_out(&mut self, log: &mut Log<'_, '_>) -> Result<Option<End>, Failure> {
+        let steps = &self.plan.steps;
+        for (number, step) in (1..).zip(steps) {
+            log.step(format!("Step {number} of {}: {}", steps.len(), step.title));
+            let remarks = self.fleet.execute(step).map_err(|failure| {
+                let text = match step.has(|it| matches!(it, Request::Drill { .. })) {
+                    true => "the fencing tests have passed, but the drill has not".to_owned(),
+                    false => {
+                        format!("stopped in step {number}; correct that, and run the same command again")
+                    }
+                };
+                Failure::new(failure.code, text).with_detail(failure.text.unwrap_or_default())
+            })?;
+            remarks.iter().for_each(|line| log.step(format!("  {line}").trim_end().to_owned()));
+            self.done += 1;
+        }
+        let is_detached = steps.iter().any(|step| step.has(|it| matches!(it, Request::Detach(_))));
+        Ok(Some(if is_detached { End::Started } else { End::Done }))
     }
-    let is_detached = plan.steps.iter().any(|step| step.has(|it| matches!(it, Request::Detach(_))));
-    if !is_detached {
-        out.info("Done")?;
+
+    fn close(&mut self, end: End, out: &mut Output<'_>) -> Result<(), Failure> {
+        // The plan's own last words say where a detached part goes on.
+        if end != End::Started {
+            end.say(out)?;
+        }
+        let has_run = matches!(end, End::Started | End::Done);
+        self.plan.afterwards.iter().filter(|_| has_run).try_for_each(|line| out.info(line))
     }
-    plan.afterwards.iter().try_for_each(|line| out.info(line))?;
-    Ok(if is_detached { ExitCode::NOT_YET_IN_EFFECT } else { ExitCode::OK })
 }
 
 fn report(plan: &Plan, done: usize) -> Entry {
@@ -100,7 +98,7 @@ fn report(plan: &Plan, done: usize) -> Entry {
     let steps = plan.steps.iter().enumerate().filter(|_| plan.obstacles.is_empty());
     let steps =
         steps.map(|(index, step)| Entry::new("step").attr("title", &step.title).attr("done", index < done));
-    Entry::new("plan").attr("changed", done > 0).items(texts).items(steps)
+    Entry::new("plan").items(texts).items(steps)
 }
 
 /// Carries out the steps that another node has handed to this one. They all ask this node, and print to its journal.

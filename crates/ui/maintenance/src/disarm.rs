@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Command line of `systole disarm`.
 
-use crate::operate::{End, OperationOptions, carry_out, cluster};
+use crate::operate::{Operating, OperationOptions, cluster};
 use clap::Parser;
 use diagnostics::Failure;
 use model::disarming::Stage;
@@ -9,6 +9,7 @@ use model::{ExitCode, Interval};
 use operations::Operation;
 use output::command_line::{CommonOptions, Tool};
 use output::confirm::Consent;
+use output::course::End;
 use output::{Entry, Message, Output};
 use scheduler::disarming::Progress;
 use scheduler::{Cluster, Node, NodeKind};
@@ -65,8 +66,9 @@ output::entry_points!(work);
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let operation = options.duration.map_or(Ok(Operation::Arm), disarming)?;
     let lost = names(cluster(out)?.nodes.iter().filter(|node| node.state.unclean));
-    let end =
-        carry_out(operation, &OperationOptions::new(options.common.clone(), options.consent), out).result?;
+    let end = Operating::new(operation, &OperationOptions::new(options.common.clone(), options.consent))
+        .silent()
+        .run(out)?;
     let outcome = match (end, options.duration) {
         (End::DryRun, _) => return Ok(ExitCode::OK),
         (End::Unchanged, _) => Outcome::NotDisarmed,

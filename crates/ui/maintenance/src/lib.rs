@@ -14,5 +14,5 @@ pub mod restart;
 pub mod start;
 pub mod stop;
 
-pub use operate::drill;
+pub use operate::{Operating, OperationOptions, drill};
 pub use operations::{WORKER, worker};

@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The course of every operation: plan, question, progress and result.
+//! An operation as a procedure of the command line: its preview is the plan, and its events are the progress.
 
 use cib_client::filtered::schedulable;
-use cib_client::{CibLocation, live};
+use cib_client::live;
 use diagnostics::Failure;
 use model::ExitCode;
-use operations::{Follow, Job, Operation, listed};
+use operations::core::proof::Proof;
+use operations::{Equipment, Event, Follow, Job, Operation, listed};
 use output::command_line::CommonOptions;
-use output::confirm::{Consent, confirm};
-use output::{Entry, Output, style};
+use output::confirm::Consent;
+use output::course::{self, End, Log, Need, Procedure};
+use output::{Output, style};
 use reports::plan::Prediction;
 use scheduler::Cluster;
 use std::time::Duration;
 
 /// The options that all operations have.
 #[derive(Clone, Debug, clap::Args)]
-pub(crate) struct OperationOptions {
+pub struct OperationOptions {
     #[command(flatten)]
     pub common: CommonOptions,
     #[command(flatten)]
@@ -33,9 +35,8 @@ impl OperationOptions {
         OperationOptions { common, consent, timeout: None, no_wait: false }
     }
 
-    /// For an operation whose end the next one needs.
-    pub fn attached(&self) -> OperationOptions {
-        OperationOptions { no_wait: false, ..self.clone() }
+    pub fn within(self, timeout: Duration) -> OperationOptions {
+        OperationOptions { timeout: Some(timeout), ..self }
     }
 }
 
@@ -54,107 +55,97 @@ pub fn drill(
     operate(Operation::Drill { names }, &OperationOptions::new(common, consent), out)
 }
 
-/// The way in which an operation has ended without a failure.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum End {
-    Unchanged,
-    DryRun,
-    Started,
-    Done,
-}
-
-pub(crate) struct Course {
-    pub result: Result<End, Failure>,
-    /// The notes and steps, for a report.
-    entries: Vec<Entry>,
-    has_begun: bool,
-}
-
 /// Carries out an operation, and reports its end.
 pub(crate) fn operate(
     operation: Operation,
     options: &OperationOptions,
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
-    let Course { result, entries, has_begun } = carry_out(operation, options, out);
-    let (word, line) = match result {
-        Ok(End::Unchanged) => ("unchanged", Some("Nothing to do")),
-        Ok(End::DryRun) => ("dry-run", None),
-        Ok(End::Started) => ("started", Some("Begun; it goes on in the background")),
-        Ok(End::Done) => ("done", Some("Done")),
-        Err(_) if has_begun => ("failed", None),
-        Err(_) => ("refused", None),
-    };
-    out.add_once(Entry::new("operation").attr("result", word).items(entries));
-    result?;
-    line.map_or(Ok(()), |line| out.info(line)).map(|()| ExitCode::OK)
+    Operating::new(operation, options).run(out).map(|_| ExitCode::OK)
 }
 
-/// Shows an operation's plan, asks, and follows it.
-pub(crate) fn carry_out(operation: Operation, options: &OperationOptions, out: &mut Output<'_>) -> Course {
-    let (mut entries, job) = (Vec::new(), Job { operation, timeout: options.timeout });
-    let job = match agree(job, options, &mut entries, out) {
-        Ok(Ok(job)) => job,
-        Ok(Err(end)) => return Course { result: Ok(end), entries, has_begun: false },
-        Err(failure) => return Course { result: Err(failure), entries, has_begun: false },
-    };
-    let (follow, end) =
-        if options.no_wait { (Follow::UntilBegun, End::Started) } else { (Follow::ToEnd, End::Done) };
-    let result = operations::run(&job, follow, &mut |event| {
-        let Some(line) = event.line() else { return };
-        // The operation goes on without a terminal.
-        let _ = out.info(&line).and_then(|()| out.flush());
-        entries.push(Entry::new("step").text(line));
-    });
-    Course { result: result.map(|()| end), entries, has_begun: true }
-}
-
-/// Returns the job that the user has agreed to, or else the reason why there is none.
-fn agree(
+pub struct Operating<'o> {
+    /// After the plan, it is bound to what that has shown.
     job: Job,
-    options: &OperationOptions,
-    entries: &mut Vec<Entry>,
-    out: &mut Output<'_>,
-) -> Result<Result<Job, End>, Failure> {
-    let preview = operations::preview(&job)?;
-    entries.extend(preview.findings.iter().chain(&preview.notes).map(|note| Entry::new("note").text(note)));
-    preview.findings.iter().try_for_each(|line| out.info(line))?;
-    let mut risks = preview.risks;
-    match preview.plan {
-        Some(plan) => {
-            if plan.fences() {
-                risks.push("a node would be fenced".to_owned());
-            } else if !preview.collateral.is_empty() {
-                risks.push(format!("this also interrupts {}", listed(&preview.collateral)));
+    options: &'o OperationOptions,
+    equipment: Equipment,
+    is_silent: bool,
+    /// The result of a fencing test that has passed.
+    pub proof: Option<Proof>,
+}
+
+impl<'o> Operating<'o> {
+    pub fn new(operation: Operation, options: &'o OperationOptions) -> Operating<'o> {
+        let job = Job { operation, timeout: options.timeout };
+        Operating { job, options, equipment: Equipment::default(), is_silent: false, proof: None }
+    }
+
+    pub fn with(self, equipment: Equipment) -> Operating<'o> {
+        Operating { equipment, ..self }
+    }
+
+    /// Leaves it to the command to describe the state after anything but a dry run.
+    pub fn silent(self) -> Operating<'o> {
+        Operating { is_silent: true, ..self }
+    }
+
+    pub fn run(&mut self, out: &mut Output<'_>) -> Result<End, Failure> {
+        course::run(self, self.options.consent, out)
+    }
+}
+
+impl Procedure for Operating<'_> {
+    fn plan(&mut self, log: &mut Log<'_, '_>) -> Result<Need, Failure> {
+        let mut preview = operations::preview(&self.job, &mut self.equipment)?;
+        preview.findings.extend(preview.outline.filter(|_| self.options.consent.dry_run));
+        log.record(preview.findings.iter().chain(&preview.notes).cloned());
+        let (out, is_dry_run, mut risks) = (&mut *log.out, self.options.consent.dry_run, preview.risks);
+        preview.findings.iter().try_for_each(|line| out.info(line))?;
+        match preview.plan {
+            Some(plan) => {
+                if plan.fences() {
+                    risks.push("a node would be fenced".to_owned());
+                } else if !preview.collateral.is_empty() {
+                    risks.push(format!("this also interrupts {}", listed(&preview.collateral)));
+                }
+                let prediction = Prediction::new(plan, style(out, self.options.common.is_to_file()));
+                match out.is_text() && !is_dry_run {
+                    // The actions follow as progress.
+                    true => out.print(&output::Message::text(&prediction, true))?,
+                    false => out.emit(&prediction)?,
+                }
             }
-            let prediction = Prediction::new(plan, style(out, options.common.is_to_file()));
-            match out.is_text() && !options.consent.dry_run {
-                // The actions follow as progress.
-                true => out.print(&output::Message::text(&prediction, true))?,
-                false => out.emit(&prediction)?,
-            }
+            None if is_dry_run => risks.iter().try_for_each(|risk| out.info(format_args!("note: {risk}")))?,
+            None => {}
         }
-        None if options.consent.dry_run => {
-            risks.iter().try_for_each(|risk| out.info(format_args!("note: {risk}")))?
+        preview.notes.iter().try_for_each(|note| out.info(format_args!("note: {note}")))?;
+        let Some(operation) = preview.operation else { return Ok(Need::Nothing) };
+        preview.refusal.map_or(Ok(()), Err)?;
+        if !is_dry_run && !operations::is_live() {
+            return Err(Failure::usage(
+                "a CIB file has no cluster to act on; use --dry-run, or unset CIB_file and CIB_shadow",
+            ));
         }
-        None => {}
+        self.job.operation = operation;
+        Ok(Need::Change(risks))
     }
-    preview.notes.iter().try_for_each(|note| out.info(format_args!("note: {note}")))?;
-    let Some(operation) = preview.operation else { return Ok(Err(End::Unchanged)) };
-    preview.refusal.map_or(Ok(()), Err)?;
-    if options.consent.dry_run {
-        return Ok(Err(End::DryRun));
+
+    fn carry_out(&mut self, log: &mut Log<'_, '_>) -> Result<Option<End>, Failure> {
+        let (follow, end) = if self.options.no_wait {
+            (Follow::UntilBegun, End::Started)
+        } else {
+            (Follow::ToEnd, End::Done)
+        };
+        operations::run(&self.job, &mut self.equipment, follow, &mut |event| match event {
+            Event::Proved(proof) => self.proof = Some(proof),
+            event => event.line().into_iter().for_each(|line| log.step(line)),
+        })?;
+        Ok(Some(end))
     }
-    if !matches!(CibLocation::from_environment(), Ok(CibLocation::Live | CibLocation::Remote)) {
-        return Err(Failure::usage(
-            "a CIB file has no cluster to act on; use --dry-run, or unset CIB_file and CIB_shadow",
-        ));
+
+    fn close(&mut self, end: End, out: &mut Output<'_>) -> Result<(), Failure> {
+        if self.is_silent && end != End::DryRun { Ok(()) } else { end.say(out) }
     }
-    if !risks.is_empty() && !options.consent.yes {
-        confirm(&risks.join("; "), out)?;
-    }
-    out.flush()?;
-    Ok(Ok(Job { operation, ..job }))
 }
 
 /// Reads the cluster, for the reports that accompany the operations.

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Command line of `systole postgresql`.
 
-use crate::operate::{OperationOptions, carry_out, operate};
+use crate::operate::{OperationOptions, operate};
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
-use operations::{Operation, Promotion};
+use operations::{Equipment, Operation, Promotion};
 use output::Output;
 use output::command_line::Tool;
 
@@ -72,7 +72,10 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
             if accepts_loss && !options.operation.consent.dry_run {
                 let withdrawal =
                     Operation::WithdrawConsent { resource: resource.clone(), node: node.clone() };
-                carry_out(withdrawal, &options.operation.attached(), out).result?;
+                operations::perform(withdrawal.into(), &mut Equipment::default())?
+                    .into_iter()
+                    .filter_map(operations::Event::line)
+                    .try_for_each(|line| out.info(line))?;
             }
             Operation::Promote(Promotion { resource, node, accepts_loss, ignores_archive, consent: None })
         }

@@ -11,7 +11,7 @@ const FENCER: &str = "the fencer";
 const TIMEOUT_S: u32 = 60;
 
 /// Passes the administrator's word on, as `stonith_admin --confirm` does.
-pub fn confirm_off(node: &str) -> Result<(), Failure> {
+pub(crate) fn confirm_off(node: &str) -> Result<(), Failure> {
     let mut client = Client::connect("stonith-ng", &ClientOptions::from_environment())
         .map_err(|error| Failure::connection_failed(FENCER, &error))?;
     let mut ask = |command: Command| {

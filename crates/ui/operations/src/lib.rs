@@ -6,9 +6,11 @@
 
 mod cleanup;
 mod connection;
+pub mod controller;
 pub mod core;
 mod fencer;
 mod node_command;
+mod purge;
 mod system;
 mod trial;
 mod worker;
@@ -18,7 +20,7 @@ pub use crate::core::{
 };
 pub use cleanup::controller_refusal;
 pub use connection::{Connection, patch_versions};
-pub use fencer::confirm_off;
 pub use merge::HOLD_PREFIX;
-pub use system::{perform, preview};
+pub use purge::Forgotten;
+pub use system::{Equipment, is_live, perform, preview};
 pub use worker::{Follow, WORKER, WORKER_COMMAND, run, worker};

@@ -2,6 +2,8 @@
 //! The real environment of an operation: the CIB that the process's environment selects, its clocks and its signals.
 
 use crate::connection::Connection;
+use crate::core::proof::FencerAccess;
+use crate::core::witness::WitnessAccess;
 use crate::core::{
     self, CommandEnd, Environment, Event, Guard, Interruption, Job, Operation, Preview, Reading,
 };
@@ -13,14 +15,28 @@ use cib_client::filtered::is_filtered;
 use diagnostics::Failure;
 use messages::attrd::Body;
 use messages::inspection::{Answer, Trial};
-use model::{Now, WallTime};
+use model::{ExitCode, Now, WallTime};
 use scheduler::Cluster;
 use signal_hook::consts::SIGINT;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 use xml::Element;
 
+/// The access that only some operations need. Their commands bring it, which keeps TLS and the agents out of the small binaries.
+#[derive(Default)]
+pub struct Equipment {
+    pub witness: Option<Box<dyn WitnessAccess>>,
+    pub fencer: Option<Box<dyn FencerAccess>>,
+}
+
+impl Equipment {
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.witness.is_none() && self.fencer.is_none()
+    }
+}
+
 struct System<'a> {
+    equipment: &'a mut Equipment,
     connection: Connection,
     origin: Instant,
     /// The last signal that asked to cancel, or 0.
@@ -30,25 +46,36 @@ struct System<'a> {
 }
 
 /// Simulates a job on the CIB that the environment selects.
-pub fn preview(job: &Job) -> Result<Preview, Failure> {
+pub fn preview(job: &Job, equipment: &mut Equipment) -> Result<Preview, Failure> {
     if let Operation::RestartNodes { command, .. } = &job.operation {
         node_command::check(command)?;
     }
-    core::preview(job, &mut System::new(job, &AtomicUsize::new(0), &mut drop))
+    core::preview(job, &mut System::new(job, equipment, &AtomicUsize::new(0), &mut drop))
 }
 
 /// Carries out an operation in this process, without a question. For a caller that has the user's consent, and outlives a terminal itself.
-pub fn perform(operation: Operation) -> Result<(), Failure> {
-    let job = Job { operation, timeout: None };
-    let Preview { operation, refusal, .. } = preview(&job)?;
-    let Some(operation) = operation else { return Ok(()) };
-    refusal.map_or(Ok(()), Err)?;
-    execute(&Job { operation, ..job }, &AtomicUsize::new(0), &mut drop)
+pub fn perform(job: Job, equipment: &mut Equipment) -> Result<Vec<Event>, Failure> {
+    let (Preview { operation, refusal, .. }, mut events) = (preview(&job, equipment)?, Vec::new());
+    if let Some(operation) = operation {
+        refusal.map_or(Ok(()), Err)?;
+        execute(&Job { operation, ..job }, equipment, &AtomicUsize::new(0), &mut |event| events.push(event))?;
+    }
+    Ok(events)
 }
 
 /// Carries out a job in this process.
-pub(crate) fn execute(job: &Job, signal: &AtomicUsize, report: &mut dyn FnMut(Event)) -> Result<(), Failure> {
-    core::execute(job, std::process::id(), &mut System::new(job, signal, report))
+pub(crate) fn execute(
+    job: &Job,
+    equipment: &mut Equipment,
+    signal: &AtomicUsize,
+    report: &mut dyn FnMut(Event),
+) -> Result<(), Failure> {
+    core::execute(job, std::process::id(), &mut System::new(job, equipment, signal, report))
+}
+
+/// Whether a cluster acts on the CIB that the environment selects.
+pub fn is_live() -> bool {
+    matches!(CibLocation::from_environment(), Ok(CibLocation::Live | CibLocation::Remote))
 }
 
 /// This machine's daemons may belong to another cluster than a remote CIB does.
@@ -62,8 +89,14 @@ fn check_local() -> Result<(), Failure> {
 }
 
 impl<'a> System<'a> {
-    fn new(job: &Job, signal: &'a AtomicUsize, report: &'a mut dyn FnMut(Event)) -> System<'a> {
+    fn new(
+        job: &Job,
+        equipment: &'a mut Equipment,
+        signal: &'a AtomicUsize,
+        report: &'a mut dyn FnMut(Event),
+    ) -> System<'a> {
         System {
+            equipment,
             connection: Connection::new(job.client()),
             origin: Instant::now(),
             signal,
@@ -94,7 +127,7 @@ impl Environment for System<'_> {
     }
 
     fn is_live(&self) -> bool {
-        matches!(CibLocation::from_environment(), Ok(CibLocation::Live | CibLocation::Remote))
+        is_live()
     }
 
     fn probe(&mut self, questions: Vec<Question>) -> Probes {
@@ -121,6 +154,16 @@ impl Environment for System<'_> {
     fn confirm_off(&mut self, node: &str) -> Result<(), Failure> {
         check_local()?;
         crate::fencer::confirm_off(node)
+    }
+
+    fn witness(&mut self) -> Result<&mut (dyn WitnessAccess + '_), Failure> {
+        check_local()?;
+        Ok(self.equipment.witness.as_deref_mut().ok_or(Failure::bare(ExitCode::SOFTWARE))?)
+    }
+
+    fn fencer(&mut self) -> Result<&mut (dyn FencerAccess + '_), Failure> {
+        check_local()?;
+        Ok(self.equipment.fencer.as_deref_mut().ok_or(Failure::bare(ExitCode::SOFTWARE))?)
     }
 
     fn local_node(&self) -> Option<String> {

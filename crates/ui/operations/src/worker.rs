@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs a job in a process of its own session, which survives the command and its terminal.
 //!
-//! The command writes the job to the worker's standard input as JSON, and reads one XML element per line from its standard
-//! output: the events, then `<end>`. The command passes SIGINT and SIGTERM on as a request to cancel.
+//! The command writes the job to the worker's standard input as JSON, and reads a [`Message`] from each line of its standard
+//! output. The command passes SIGINT and SIGTERM on as a request to cancel.
 
 use crate::core::{Event, Job};
-use crate::system::execute;
+use crate::system::{Equipment, execute};
 use cib_client::CibLocation;
 use diagnostics::{Failure, os_error_text};
 use model::ExitCode;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, setsid};
+use serde::{Deserialize, Serialize};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -20,7 +21,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
-use xml::Element;
 
 /// The worker's name in the table of programs.
 pub const WORKER: &str = "operation-worker";
@@ -32,6 +32,13 @@ const JOB_BYTES_MAX: u64 = 16 << 20;
 /// The longest delay before a signal is passed on.
 const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
 
+#[derive(Serialize, Deserialize)]
+enum Message {
+    Event(Event),
+    Done,
+    Failed { code: i32, text: Option<String>, details: Vec<String> },
+}
+
 /// The time for which a command stays attached to its operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Follow {
@@ -42,11 +49,16 @@ pub enum Follow {
 /// Carries out a job on the CIB that the environment selects, and passes its progress to `report`.
 ///
 /// Only the local CIB manager gets a worker: a remote one may ask for a password, and a file has no cluster to wait for.
-/// Without a worker, SIGHUP cancels too.
-pub fn run(job: &Job, follow: Follow, report: &mut dyn FnMut(Event)) -> Result<(), Failure> {
-    if !matches!(CibLocation::from_environment(), Ok(CibLocation::Live)) {
+/// Equipment cannot be handed to one. Without a worker, SIGHUP cancels too.
+pub fn run(
+    job: &Job,
+    equipment: &mut Equipment,
+    follow: Follow,
+    report: &mut dyn FnMut(Event),
+) -> Result<(), Failure> {
+    if !equipment.is_empty() || !matches!(CibLocation::from_environment(), Ok(CibLocation::Live)) {
         let signal = catch(&[SIGHUP, SIGINT, SIGTERM]).map_err(os_failure)?;
-        return execute(job, &signal, report);
+        return execute(job, equipment, &signal, report);
     }
     let signal = catch(&[SIGINT, SIGTERM]).map_err(os_failure)?;
     let (mut child, lines) = start(job).map_err(os_failure)?;
@@ -74,18 +86,23 @@ pub fn run(job: &Job, follow: Follow, report: &mut dyn FnMut(Event)) -> Result<(
                 return Err(Failure::new(ExitCode::ERROR, text));
             }
         };
-        match event_of(&message) {
-            Some(Event::Begun) if follow == Follow::UntilBegun => return Ok(()),
-            Some(event) => report(event),
-            None => {
-                child.wait().map_err(os_failure)?;
-                return result_of(&message);
+        let result = match message {
+            Message::Event(Event::Begun) if follow == Follow::UntilBegun => return Ok(()),
+            Message::Event(event) => {
+                report(event);
+                continue;
             }
-        }
+            Message::Done => Ok(()),
+            Message::Failed { code, text, details } => {
+                Err(Failure { code: ExitCode::new(code), text, details })
+            }
+        };
+        child.wait().map_err(os_failure)?;
+        return result;
     }
 }
 
-fn start(job: &Job) -> io::Result<(Child, mpsc::Receiver<Element>)> {
+fn start(job: &Job) -> io::Result<(Child, mpsc::Receiver<Message>)> {
     // This path still works after an upgrade has replaced the binary.
     let mut command = Command::new("/proc/self/exe");
     let [program, name] = WORKER_COMMAND;
@@ -96,7 +113,7 @@ fn start(job: &Job) -> io::Result<(Child, mpsc::Receiver<Element>)> {
     let (sender, lines) = mpsc::channel();
     std::thread::spawn(move || {
         let lines = BufReader::new(stdout).lines().map_while(Result::ok);
-        lines.filter_map(|line| xml::parse(&line).ok()).try_for_each(|message| sender.send(message))
+        lines.filter_map(|line| serde_json::from_str(&line).ok()).try_for_each(|message| sender.send(message))
     });
     Ok((child, lines))
 }
@@ -106,20 +123,26 @@ pub fn worker(_args: Vec<OsString>) -> ExitCode {
     // Fails only if a shell made this process a group leader.
     let _ = setsid();
     // A command that is suspended must not block the renewal of holds, so a thread does the writing.
-    let (sender, messages) = mpsc::channel::<Element>();
+    let (sender, messages) = mpsc::channel::<Message>();
     let writer = std::thread::spawn(move || {
         // The command may be gone.
-        messages.iter().try_for_each(|message| writeln!(io::stdout(), "{}", xml::write_compact(&message)))
+        messages.iter().try_for_each(|message| writeln!(io::stdout(), "{}", serde_json::to_string(&message)?))
     });
     let result = catch(&[SIGHUP, SIGINT, SIGTERM]).map_err(os_failure).and_then(|signal| {
         let job: Job = serde_json::from_reader(io::stdin().lock().take(JOB_BYTES_MAX))
             .map_err(|error| Failure::usage(format_args!("the worker got no valid job: {error}")))?;
-        execute(&job, &signal, &mut |event| drop(sender.send(event_xml(event))))
+        execute(&job, &mut Equipment::default(), &signal, &mut |event| {
+            drop(sender.send(Message::Event(event)))
+        })
     });
-    let _ = sender.send(result_xml(&result));
+    let (code, last) = match result {
+        Ok(()) => (ExitCode::OK, Message::Done),
+        Err(Failure { code, text, details }) => (code, Message::Failed { code: code.value(), text, details }),
+    };
+    let _ = sender.send(last);
     drop(sender);
     let _ = writer.join();
-    result.map_or_else(|failure| failure.code, |()| ExitCode::OK)
+    code
 }
 
 /// Returns a cell that receives the number of each of these signals.
@@ -133,55 +156,4 @@ fn catch(signals: &[i32]) -> io::Result<Arc<AtomicUsize>> {
 
 fn os_failure(error: io::Error) -> Failure {
     Failure::new(ExitCode::OSERR, format_args!("cannot run the worker: {}", os_error_text(&error)))
-}
-
-/// Builds a message with a text and a list.
-fn message(tag: &'static str, text: Option<&String>, items: &[String]) -> Element {
-    let mut message = Element::new(tag);
-    message.set_attr_opt("text", text);
-    message.with_children(items.iter().map(|item| Element::new("item").with_attr("text", item)))
-}
-
-fn items(message: &Element) -> Vec<String> {
-    message.elements().filter_map(|item| item.attr("text")).map(str::to_owned).collect()
-}
-
-fn event_xml(event: Event) -> Element {
-    match &event {
-        Event::Begun => message("begun", None, &[]),
-        Event::Disabled => message("disabled", None, &[]),
-        Event::Enabled => message("enabled", None, &[]),
-        Event::Waiting { goal, names } => message("waiting", Some(goal), names),
-        Event::GaveUp { goal, names } => message("gave-up", Some(goal), names),
-        Event::Note(text) => message("note", Some(text), &[]),
-    }
-}
-
-/// Returns `None` for `<end>`.
-fn event_of(message: &Element) -> Option<Event> {
-    let (text, names) = (message.attr("text").unwrap_or_default().to_owned(), items(message));
-    match message.name() {
-        "begun" => Some(Event::Begun),
-        "disabled" => Some(Event::Disabled),
-        "enabled" => Some(Event::Enabled),
-        "waiting" => Some(Event::Waiting { goal: text, names }),
-        "gave-up" => Some(Event::GaveUp { goal: text, names }),
-        "note" => Some(Event::Note(text)),
-        _ => None,
-    }
-}
-
-fn result_xml(result: &Result<(), Failure>) -> Element {
-    match result {
-        Ok(()) => Element::new("end"),
-        Err(failure) => {
-            message("end", failure.text.as_ref(), &failure.details).with_attr("code", failure.code.value())
-        }
-    }
-}
-
-fn result_of(end: &Element) -> Result<(), Failure> {
-    let Some(code) = end.attr("code") else { return Ok(()) };
-    let code = code.parse().map_or(ExitCode::ERROR, ExitCode::new);
-    Err(Failure { code, text: end.attr("text").map(str::to_owned), details: items(end) })
 }

@@ -6,6 +6,7 @@
 
 pub mod command_line;
 pub mod confirm;
+pub mod course;
 pub mod date;
 mod entry;
 pub mod fold;
@@ -237,6 +238,10 @@ impl<'a> Output<'a> {
 
     /// Reports any failure, writes the report with its status, and returns the exit code.
     pub fn finish(mut self, ended: Result<ExitCode, Failure>) -> ExitCode {
+        // Commands that judge a cluster use these codes for their verdicts. Pacemaker's XML names them as errors all the same.
+        let is_verdict = self.is_json()
+            && self.errors.is_empty()
+            && ended.as_ref().is_ok_and(|code| (1..=3).contains(&code.value()));
         let code = match ended {
             Ok(code) => code,
             Err(failure) => {
@@ -247,7 +252,8 @@ impl<'a> Output<'a> {
         };
         let mut report = std::mem::replace(&mut self.report, Entry::new(""));
         if self.has_status {
-            report = report.child(status(code, &self.errors));
+            let message = if is_verdict { "Completed with findings".to_owned() } else { code.to_string() };
+            report = report.child(status(code, message, &self.errors));
         }
         let text = match self.format {
             Format::Text | Format::None => String::new(),
@@ -264,8 +270,8 @@ impl<'a> Output<'a> {
 }
 
 /// Builds the final `status` element.
-fn status(code: ExitCode, errors: &[String]) -> Entry {
-    let status = Entry::new("status").attr("code", code.value()).attr("message", code.to_string());
+fn status(code: ExitCode, message: String, errors: &[String]) -> Entry {
+    let status = Entry::new("status").attr("code", code.value()).attr("message", message);
     if errors.is_empty() {
         return status;
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `crmadmin`: queries the controller state, pacemakerd, the DC and the node list.
 
-use crate::controller::Controller;
 use cib_client::CibSession;
 use cib_client::live;
 use clap::Parser;
@@ -9,6 +8,7 @@ use diagnostics::Failure;
 use messages::controller::Envelope;
 use messages::pacemakerd::PingResponse;
 use model::{ExitCode, Interval, LegacyRc, StandardRc, WallTime, lenient};
+use operations::controller::Controller;
 use output::command_line::{self, CommonOptions, Group, Order, Tool};
 use output::date;
 use output::{Entry, Message, Output};

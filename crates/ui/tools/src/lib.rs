@@ -7,7 +7,6 @@
 pub mod attrd_updater;
 pub mod cibadmin;
 pub mod cibsecret;
-mod controller;
 pub mod crm_attribute;
 pub mod crm_diff;
 pub mod crm_error;

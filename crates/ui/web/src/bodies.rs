@@ -106,7 +106,7 @@ impl Applied {
 bodies! {
     (Default, Deserialize) (default)
     Report {
-        status: Status, conflict: Vec<Conflict>, change: Notes, operation: Notes, plan: Option<serde::de::IgnoredAny>,
+        status: Status, conflict: Vec<Conflict>, operation: Notes, plan: Option<serde::de::IgnoredAny>,
         explanation: Explanation, drill: Drill,
     }
     Status { errors: Errors }

@@ -2,16 +2,18 @@
 //! The commands of the witness's own machine: `serve`, `invite`, `list` and `revoke`.
 
 use crate::block_on;
+use crate::invitation::Invitation;
 use diagnostics::Failure;
 use model::ExitCode;
 use nix::errno::Errno;
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socket};
-use nix::unistd::{Gid, Uid, geteuid, setgid, setgroups, setuid};
+use nix::unistd::{Gid, Uid, geteuid, getuid, seteuid, setgid, setgroups, setresuid};
 use output::confirm::confirm;
 use output::{Entry, Output};
-use std::io::{self, ErrorKind};
+use std::fs::File;
+use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::Path;
 use std::time::Duration;
 use witness_server::{Folder, Guest, Server};
@@ -24,7 +26,8 @@ const CURRENT_FOLDER: &str = "/proc/self/cwd";
 const START_POLLS: u32 = 50;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Root becomes the folder's owner. So the server can read what it writes, and no link in there can mislead it.
+/// Root becomes the folder's owner. So the server can read what it writes, and no link in there can mislead it. It can return to
+/// its real user ID.
 fn enter(path: &Path) -> io::Result<Folder> {
     let Some(owner) = path.metadata().ok().filter(|owner| geteuid().is_root() && owner.uid() != 0) else {
         return Ok(Folder::new(path));
@@ -32,7 +35,7 @@ fn enter(path: &Path) -> io::Result<Folder> {
     std::env::set_current_dir(path)?;
     setgroups(&[])?;
     setgid(Gid::from_raw(owner.gid()))?;
-    setuid(Uid::from_raw(owner.uid()))?;
+    seteuid(Uid::from_raw(owner.uid()))?;
     Ok(Folder::new(CURRENT_FOLDER))
 }
 
@@ -77,6 +80,8 @@ fn any_address() -> IpAddr {
 
 pub fn serve(path: &Path, listen: Option<SocketAddr>, out: &mut Output<'_>) -> Result<(), Failure> {
     let folder = enter(path).map_err(failure(path))?;
+    let owner = geteuid();
+    setresuid(owner, owner, owner).map_err(|error| failure(path)(error.into()))?;
     block_on(async {
         let address = listen.unwrap_or_else(|| (any_address(), DEFAULT_PORT).into());
         let server = Server::bind(folder.clone(), address).map_err(failure(path))?;
@@ -100,19 +105,50 @@ fn authority(address: &str, port: u16) -> Option<String> {
         .then_some(authority)
 }
 
+/// A terminal does not get the key, which would stay in its scrollback and in recordings. The invitation then goes into a file.
 pub fn invite(path: &Path, name: &str, address: Option<&str>, out: &mut Output<'_>) -> Result<(), Failure> {
+    if !io::stdout().is_terminal() {
+        let invitation = make_invitation(path, name, address)?;
+        let line = invitation.line();
+        out.add_once(entry(&invitation).attr("key", &invitation.key).attr("command", &line));
+        return out.info(format_args!(
+            "Run this as root on one node of {name}. It has the key, which cannot be shown again.\n{line}"
+        ));
+    }
+    let short = format!("{}.invitation", name.replace('/', "_"));
+    let file = std::path::absolute(&short).map_err(failure(path))?;
+    let unwritable = |error: io::Error| {
+        let why = diagnostics::os_error_text(&error);
+        Failure::new(ExitCode::CANTCREAT, format_args!("cannot write the invitation into {short}: {why}"))
+    };
+    let mut draft =
+        File::options().write(true).create_new(true).mode(0o600).open(&file).map_err(unwritable)?;
+    let invitation = make_invitation(path, name, address).inspect_err(|_| {
+        // The failure says more than an empty file that stays.
+        let _ = seteuid(getuid()).map(|()| std::fs::remove_file(&file));
+    })?;
+    writeln!(draft, "{}", invitation.line()).and_then(|()| draft.sync_all()).map_err(unwritable)?;
+    out.add_once(entry(&invitation).attr("file", file.display().to_string()));
+    out.info(format_args!(
+        "The invitation is in {}. It has the key, so move it to one node of {name}, and delete it after this:\n\
+         systole witness add {short}",
+        file.display()
+    ))
+}
+
+fn make_invitation(path: &Path, name: &str, address: Option<&str>) -> Result<Invitation, Failure> {
     let (folder, port) = open(path)?;
     let authority = authority(&address.map_or_else(compat::host_name, str::to_owned), port)
         .ok_or_else(|| Failure::usage("--address takes a host's name or address, and perhaps a port"))?;
-    let fingerprint = folder.fingerprint().map_err(failure(path))?.to_string();
+    let certificate = Some(folder.fingerprint().map_err(failure(path))?.to_string());
     let (key, url) = (folder.invite(name).map_err(failure(path))?, format!("systole://{authority}/{name}"));
-    // `echo` is built into the shell, so the key is in no process's arguments.
-    let line = format!("echo {key} | systole witness add \"{url}\" --certificate {fingerprint}");
-    let entry = Entry::new("invitation").attr("url", url).attr("certificate", fingerprint);
-    out.add_once(entry.attr("key", key).attr("command", &line));
-    out.info(format_args!(
-        "Run this as root on one node of {name}. It has the key, which cannot be shown again.\n{line}"
-    ))
+    Ok(Invitation { key, url, certificate })
+}
+
+fn entry(invitation: &Invitation) -> Entry {
+    Entry::new("invitation")
+        .attr("url", &invitation.url)
+        .attr_opt("certificate", invitation.certificate.as_ref())
 }
 
 pub fn list(path: &Path, out: &mut Output<'_>) -> Result<(), Failure> {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Reads the key and the certificate for a new witness. No option takes the key itself, which would show in the list of processes.
 
+use crate::invitation::Invitation;
 use diagnostics::Failure;
 use model::ExitCode;
 use model::witness::Place;
-use nix::sys::termios::{self, LocalFlags, SetArg, SpecialCharacterIndices};
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, IsTerminal, Read, Write};
+use std::io::{self, BufRead, BufReader, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 use tls::Trust;
 use witness_store::{Address, Kind};
@@ -15,8 +15,8 @@ const KEY_BYTES_MAX: u64 = 1024;
 /// The authorities become a cluster option.
 const CERTIFICATE_BYTES_MAX: u64 = 16 << 10;
 
-#[derive(Clone, Debug, clap::Args)]
-pub struct Access {
+#[derive(Clone, Default, clap::Args)]
+pub struct Credentials {
     /// Check the witness by this SHA-256 fingerprint, or by the authority in this PEM file (default: by the system's authorities)
     #[arg(long, value_name = "FINGERPRINT|FILE")]
     certificate: Option<String>,
@@ -26,9 +26,41 @@ pub struct Access {
     /// Take the key from SYSTOLE_WITNESS_KEY or, for a bucket, from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
     #[arg(long, conflicts_with = "key_file")]
     key_from_env: bool,
+    /// The key of an invitation.
+    #[arg(skip)]
+    given: Option<String>,
 }
 
-impl Access {
+impl From<&Invitation> for Credentials {
+    fn from(invitation: &Invitation) -> Credentials {
+        let (certificate, given) = (invitation.certificate.clone(), Some(invitation.key.clone()));
+        Credentials { certificate, given, ..Credentials::default() }
+    }
+}
+
+impl std::fmt::Debug for Credentials {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_struct("Credentials").field("certificate", &self.certificate).finish_non_exhaustive()
+    }
+}
+
+impl Credentials {
+    /// Returns the URL and the credentials for an argument that is either a URL or names the file of an invitation.
+    pub fn resolve(&self, argument: &str) -> Result<(String, Credentials), Failure> {
+        if argument.contains("://") {
+            return Ok((argument.to_owned(), self.clone()));
+        }
+        let invitation = Invitation::read(argument.as_ref()).map_err(|why| {
+            Failure::usage(format_args!(
+                "expected systole://HOST:PORT/NAME, https://HOST/BUCKET, or a file with the invitation: {why}"
+            ))
+        })?;
+        if self.certificate.is_some() || self.key_file.is_some() || self.key_from_env {
+            return Err(Failure::usage("an invitation has its own key and certificate"));
+        }
+        Ok((invitation.url.clone(), Credentials::from(&invitation)))
+    }
+
     pub fn place(&self, address: &Address) -> Result<Place, Failure> {
         let certificate = self.trust()?.to_string();
         Ok(Place {
@@ -58,12 +90,17 @@ impl Access {
     }
 
     fn key(&self, kind: Kind) -> Result<String, Failure> {
+        if let Some(key) = &self.given {
+            return Ok(key.clone());
+        }
         if self.key_from_env {
             return from_environment(kind);
         }
         let line = match &self.key_file {
             Some(path) => File::open(path).and_then(first_line),
-            None if io::stdin().is_terminal() => ask(),
+            None if io::stdin().is_terminal() => {
+                cib_client::ask_for_password("Key (not shown): ").and_then(|line| first_line(line.as_bytes()))
+            }
             None => first_line(io::stdin()),
         };
         let source = self.key_file.as_deref().unwrap_or(Path::new("standard input")).display();
@@ -88,24 +125,6 @@ fn from_environment(kind: Kind) -> Result<String, Failure> {
             Ok(format!("{}:{}", variable("AWS_ACCESS_KEY_ID")?, variable("AWS_SECRET_ACCESS_KEY")?))
         }
         (own, _) => own,
-    }
-}
-
-/// The terminal shows nothing of the key. It sends no signal meanwhile, which would leave it so: Ctrl-C ends the line instead.
-fn ask() -> io::Result<String> {
-    let usual = termios::tcgetattr(io::stdin())?;
-    let mut hidden = usual.clone();
-    let interrupt = usual.control_chars[SpecialCharacterIndices::VINTR as usize];
-    hidden.local_flags.remove(LocalFlags::ECHO | LocalFlags::ISIG);
-    hidden.control_chars[SpecialCharacterIndices::VEOL as usize] = interrupt;
-    termios::tcsetattr(io::stdin(), SetArg::TCSANOW, &hidden)?;
-    let mut line = [0; KEY_BYTES_MAX as usize + 1];
-    let length = write!(io::stderr(), "Key (not shown): ").and_then(|()| io::stdin().read(&mut line));
-    termios::tcsetattr(io::stdin(), SetArg::TCSAFLUSH, &usual)?;
-    writeln!(io::stderr())?;
-    match &line[..length?] {
-        [.., last] if *last == interrupt => Err(io::Error::other("interrupted")),
-        line => first_line(line),
     }
 }
 

@@ -4,21 +4,18 @@
 mod change;
 mod command;
 mod host;
+mod invitation;
 mod key;
-mod overrule;
+mod report;
 mod ring;
-mod standing;
 
+pub use change::{accept, test_invitation};
 pub use command::{command, main};
 use diagnostics::Failure;
+pub use invitation::Invitation;
 use model::ExitCode;
-use std::fmt::Display;
 
 const PROGRAM: &str = "systole-witness";
-
-fn refusal(reason: impl Display) -> Failure {
-    Failure::new(ExitCode::UNSATISFIED, format_args!("{reason}; nothing was changed"))
-}
 
 fn block_on<T>(work: impl Future<Output = T>) -> Result<T, Failure> {
     ipc::blocking::block_on(work).map_err(|error| Failure::new(ExitCode::OSERR, error))

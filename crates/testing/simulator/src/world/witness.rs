@@ -3,13 +3,14 @@
 
 use super::{Delivery, IPC_DELAY, World};
 use crate::fault::{Part, WitnessFault};
+use crate::task::WITNESS_FOLDER;
 use crate::topology::Feature;
 use arbiter::core::{
     Action, Answer, Arbiter, GROUP, Input, Pact, Record, RingSettings, Sight, Situation, Swap,
 };
 use based::core::Based;
 use messages::core::{self, Service};
-use model::witness::{Place, Ruling, VERDICT_TIMEOUT};
+use model::witness::{Place, Report, Ruling, VERDICT_TIMEOUT};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use xml::Element;
@@ -59,7 +60,7 @@ pub(super) struct Witness {
     arbiters: BTreeMap<u32, Process>,
     /// By URL.
     records: BTreeMap<String, Record>,
-    /// The number of replacements, which is the URL.
+    /// The number of replacements, which ends the URL.
     place: u32,
     is_removed: bool,
     away_from: BTreeSet<String>,
@@ -69,7 +70,31 @@ pub(super) struct Witness {
     announces_at: Duration,
 }
 
+impl Witness {
+    fn url(&self) -> String {
+        format!("{WITNESS_FOLDER}/{}", self.place)
+    }
+
+    fn place(&self) -> Place {
+        Place { url: self.url(), secret: String::new(), certificate: String::new() }
+    }
+}
+
 impl World {
+    /// Returns a place for a command to write into the CIB, which then overrules the scenario's own witness.
+    pub(crate) fn new_witness_place(&mut self) -> Place {
+        self.witness.place += 1;
+        self.witness.place()
+    }
+
+    pub(crate) fn delete_witness_record(&mut self, place: &Place) {
+        self.witness.records.remove(&place.url);
+    }
+
+    pub(crate) fn witness_report(&self, node: &str) -> Option<Report> {
+        self.witness.arbiters.get(&self.node(node)?.id)?.core.report()
+    }
+
     pub(super) fn start_arbiter(&mut self, node: u32, delay: Duration) {
         if !self.physics.topology.has(Feature::Witness) {
             return;
@@ -106,7 +131,7 @@ impl World {
     }
 
     pub fn trouble_witness(&mut self, fault: WitnessFault) {
-        let url = self.witness.place.to_string();
+        let url = self.witness.url();
         match fault {
             WitnessFault::Away(nodes) => self.witness.away_from.extend(nodes),
             WitnessFault::Slow(delay) => self.witness.delay = Some(delay),
@@ -135,7 +160,7 @@ impl World {
 
     /// Returns the node that holds the record.
     pub(crate) fn witness_holder(&self) -> Option<String> {
-        Some(self.name(self.witness.records.get(&self.witness.place.to_string())?.holder?))
+        Some(self.name(self.witness.records.get(&self.witness.url())?.holder?))
     }
 
     /// Whether the record would expose a disk with this pact as restored. Rule W2 assumes that of one that lacks a concession.
@@ -233,9 +258,9 @@ impl World {
         seen.take_if(|(last, _)| !last.ptr_eq(cib));
         let (_, situation) =
             seen.get_or_insert_with(|| (cib.clone(), Situation::of(&scheduler::unpack(cib, now).0, node)));
-        let place =
-            Place { url: self.witness.place.to_string(), secret: String::new(), certificate: String::new() };
-        Some(Situation { wanted: (!self.witness.is_removed).then_some(place), ..situation.clone() })
+        let situation = situation.clone();
+        let wanted = situation.wanted.or_else(|| (!self.witness.is_removed).then(|| self.witness.place()));
+        Some(Situation { wanted, ..situation })
     }
 
     fn save_pact(&mut self, node: u32, life: u64, pact: Option<Pact>) {

@@ -32,26 +32,37 @@ fn holds_begin_and_end_whatever_the_clocks_show() {
     }
 }
 
-/// The faults before a command, the command, and the one that takes it back.
-const EVERYDAY: [(&str, &str, &str); 5] = [
-    ("", "stop RESOURCE", "start RESOURCE"),
-    ("300 operate n1 stop RESOURCE\n", "start RESOURCE", "start RESOURCE"),
-    ("300 fail RESOURCE\n", "cleanup", "cleanup"),
-    ("", "maintenance on", "maintenance off"),
-    ("300 operate n1 maintenance on\n", "maintenance off", "maintenance off"),
-];
+/// A command, and a scenario for it. It runs on n2 first, and then twice on n1.
+struct Case {
+    /// The lines before the first run.
+    before: &'static str,
+    command: &'static str,
+    /// Whether the third run has work too.
+    repeats: bool,
+    /// The command that takes it back.
+    back: &'static str,
+}
 
-#[test]
-fn an_interrupted_command_is_finished_by_a_second_run() {
-    let instants: &[&str] =
-        if crate::IS_SAMPLE { &["400.01"] } else { &["400.001", "400.01", "400.05", "401", "404"] };
-    for (before, command, back) in EVERYDAY {
-        for (at, fault) in instants.iter().flat_map(|at| ["kill-worker", "crash n2"].map(|fault| (at, fault)))
-        {
+const fn once(before: &'static str, command: &'static str, back: &'static str) -> Case {
+    Case { before, command, repeats: false, back }
+}
+
+const fn repeated(before: &'static str, command: &'static str, back: &'static str) -> Case {
+    Case { before, command, repeats: true, back }
+}
+
+/// `instants` are the seconds after the command's start at which its worker or its node is lost, in a sample and at full size.
+fn interrupt(cluster: &str, cases: &[Case], instants: [&[f64]; 2]) {
+    for (number, Case { before, command, repeats, back }) in cases.iter().enumerate() {
+        let instants = instants[usize::from(!crate::IS_SAMPLE)].iter().map(|after| 400.0 + after);
+        let faults = ["kill-worker", "crash n2"];
+        let faults = if crate::IS_SAMPLE { &faults[number % 2..][..1] } else { &faults };
+        for (at, fault) in instants.flat_map(|at| faults.iter().map(move |fault| (at, fault))) {
             let text = format!(
-                "# x\nnodes 3\nagents-take 2\n{before}400 operate n2 {command}\n{at} {fault}\n500 start n2\n\
-                 900 operate n1 {command}\n1000 operate n3 {command}\n1100 operate n1 {back}"
+                "# x\n{cluster}\nagents-take 2\n{before}\n400 operate n2 {command}\n{at} {fault}\n500 start n2\n600 start n3\n\
+                 900 operate n1 {command}\n1100 operate n1 {command}\n1300 operate n1 {back}"
             );
+            let text = if cluster.starts_with("nodes 2") { text.replace("600 start n3\n", "") } else { text };
             let resources = simulator::workload::Workload::of(&text.parse().unwrap()).resources();
             let text = text.replace("RESOURCE", &resources[0]);
             let outcome = watch(&text.parse().unwrap());
@@ -61,8 +72,54 @@ fn an_interrupted_command_is_finished_by_a_second_run() {
                 later.filter(|line| line.contains("' ended: ") || line.ends_with("operation: Begun")),
             );
             // The second run may have work left, and the third has none.
-            let ends = &steps[usize::from(steps[0].ends_with("Begun"))..][..2];
-            assert!(ends.iter().all(|line| line.ends_with("ended: Done")), "{text}\n{steps:#?}");
+            let steps = steps
+                .iter()
+                .enumerate()
+                .filter(|(index, line)| !line.ends_with("Begun") || !repeats && *index > 0);
+            let ends = Vec::from_iter(steps.take(2));
+            assert!(
+                ends.len() == 2 && ends.iter().all(|(_, line)| line.ends_with("ended: Done")),
+                "{text}\n{ends:#?}"
+            );
         }
     }
+}
+
+#[test]
+fn an_interrupted_command_is_finished_by_a_second_run() {
+    let cases = [
+        once("", "stop RESOURCE", "start RESOURCE"),
+        once("300 operate n1 stop RESOURCE", "start RESOURCE", "start RESOURCE"),
+        once("300 fail RESOURCE", "cleanup", "cleanup"),
+        once("", "maintenance on", "maintenance off"),
+        once("300 operate n1 maintenance on", "maintenance off", "maintenance off"),
+    ];
+    interrupt("nodes 3", &cases, [&[0.01], &[0.001, 0.01, 0.05, 1.0, 4.0]]);
+}
+
+#[test]
+fn an_interrupted_drain_or_restart_can_be_repeated() {
+    let cases = [
+        once("", "drain n3", "undrain n3"),
+        once("300 operate n1 drain n3", "undrain n3", "undrain n3"),
+        repeated("", "restart RESOURCE", "cleanup"),
+    ];
+    interrupt("nodes 3", &cases, [&[1.0], &[0.001, 0.01, 0.05, 1.0, 3.0, 5.0]]);
+}
+
+#[test]
+fn an_interrupted_change_of_the_witness_is_finished_by_a_second_run() {
+    const ADDED: &str = "20 witness removed\n100 operate n1 witness add";
+    let cases = [
+        once("20 witness removed", "witness add", "witness remove"),
+        once(ADDED, "witness remove", "witness add"),
+        repeated(ADDED, "witness replace", "witness remove"),
+    ];
+    interrupt("nodes 2\ntopology witness", &cases, [&[0.5], &[0.01, 0.06, 0.2, 0.5, 1.0, 1.5, 2.5]]);
+}
+
+#[test]
+fn an_interrupted_fencing_test_can_be_repeated() {
+    let cases = [repeated("300 operate n1 drain n3", "prove n3", "undrain n3")];
+    interrupt("nodes 3", &cases, [&[1.0], &[0.01, 0.06, 0.3, 1.0, 3.0, 6.0, 9.0]]);
 }

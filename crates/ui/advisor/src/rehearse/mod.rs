@@ -5,7 +5,6 @@
 mod real;
 mod report;
 mod stage;
-mod watchdog;
 
 use ::advice::drill::FenceTests;
 use ::advice::lint::{self, Agents, Severity};
@@ -13,10 +12,14 @@ use ::advice::rehearse::{self, Device, Outcome, TargetPlan, Trial, WATCHDOG};
 use cib_client::live;
 use clap::Parser;
 use diagnostics::Failure;
+use maintenance::{Operating, OperationOptions};
 use model::{ExitCode, NodeName, WallTime};
+use operations::{Event, Operation};
 use output::command_line::{CommonOptions, Tool};
+use output::confirm::Consent;
 use output::style;
 use output::{Message, Output};
+use real::Passed;
 use report::Report;
 use reports::now;
 use stage::Stage;
@@ -70,6 +73,9 @@ struct Options {
     /// With --for-real, let the node's watchdog fire
     #[arg(long, requires = "for_real")]
     watchdog: bool,
+    /// With --for-real, check whether the test may run, and change nothing
+    #[arg(short = 'n', long, requires = "for_real")]
+    dry_run: bool,
     /// Timeout for each device test, in seconds
     #[arg(short = 't', long, value_name = "S", default_value_t = TIMEOUT_S)]
     timeout: u32,
@@ -93,7 +99,12 @@ output::entry_points!(work);
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if options.for_real {
         let node = options.node.as_ref().ok_or_else(|| Failure::usage("--for-real requires NODE"))?;
-        return out.emit(&*reset(node, options.watchdog, options.timeout)?).map(|()| ExitCode::OK);
+        let operation = Operation::Prove { node: node.clone(), by_watchdog: options.watchdog };
+        let course =
+            OperationOptions::new(options.common.clone(), Consent { dry_run: options.dry_run, yes: false });
+        let mut test = Operating::new(operation, &course).with(real::equipment(options.timeout)).silent();
+        test.run(out)?;
+        return test.proof.iter().try_for_each(|proof| out.emit(&Passed(node, proof))).map(|()| ExitCode::OK);
     }
     let report = query(options.node.as_ref(), options.timeout, style(out, options.common.is_to_file()))?;
     out.emit(&report)?;
@@ -121,17 +132,6 @@ fn query(node: Option<&NodeName>, timeout_s: u32, style: output::Style) -> Resul
     Ok(judged(&cib, now, parts, trials, style))
 }
 
-fn reset(node: &NodeName, by_watchdog: bool, timeout_s: u32) -> Result<Box<dyn Message>, Failure> {
-    let now = now();
-    let (cib, parts) = plans(Some(node), now)?;
-    let (cluster, _) = scheduler::unpack(&cib, now);
-    let target = real::check_target(&cluster, node, timeout_s)?;
-    match by_watchdog || rehearse::is_tested_by_watchdog(&cluster, &parts) {
-        true => watchdog::test(&cib, now, &target),
-        false => real::fence(timeout_s, &cluster, &target, &parts),
-    }
-}
-
 /// Queries a node's fence devices, for `systole cluster`. Returns the warnings, and fails if it could not be fenced.
 pub fn query_devices(node: &NodeName) -> Result<String, Failure> {
     let report = query(Some(node), TIMEOUT_S, output::Style::default())?;
@@ -144,7 +144,12 @@ pub fn query_devices(node: &NodeName) -> Result<String, Failure> {
 
 /// Resets a node in standby, for `systole cluster`, and returns what that has shown.
 pub fn prove(node: &NodeName, by_watchdog: bool) -> Result<String, Failure> {
-    Ok(reset(node, by_watchdog, TIMEOUT_S)?.text(true))
+    let operation = Operation::Prove { node: node.clone(), by_watchdog };
+    let events = operations::perform(operation.into(), &mut real::equipment(TIMEOUT_S))?;
+    let text = |event: &Event| {
+        if let Event::Proved(proof) = event { Passed(node, proof).text(true) } else { String::new() }
+    };
+    Ok(events.iter().map(text).collect())
 }
 
 /// Tests the devices of all nodes for a drill. A node that is `silent` would cost a timeout for each of its tests.

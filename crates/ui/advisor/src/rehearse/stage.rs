@@ -7,13 +7,15 @@ use diagnostics::Failure;
 use ipc::ClientOptions;
 use ipc::blocking::Client;
 use messages::fencer::{
-    ActionResult, Command, Event, Fence, HistoryEntry, OpState, Reply, Request, history_from_xml, options,
+    ActionResult, Command, Event, Fence, HistoryEntry, Reply, Request, history_from_xml, options,
 };
 use model::{ExecStatus, ExitCode, NodeName};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+pub(super) const CLIENT: &str = "systole-rehearse";
+const FENCING_TIMEOUT_S: u32 = 60;
 /// A fence agent's `status` exit code for a plug that is off.
 const IS_OFF: i32 = 2;
 /// Extra time allowed for a reply, beyond the action's timeout.
@@ -24,19 +26,22 @@ pub(super) struct Stage {
     client: Client,
     timeout_s: u32,
     last_call: i32,
+    /// The end of the wait for a requested fencing.
+    deadline: Instant,
     /// Caches whether each agent supports the `status` action.
     has_status: BTreeMap<String, bool>,
 }
 
 impl Stage {
     pub fn open(timeout_s: u32) -> Result<Stage, Failure> {
-        Stage::open_as("systole-rehearse", timeout_s)
+        Stage::open_as(CLIENT, timeout_s)
     }
 
     pub fn open_as(client_name: &str, timeout_s: u32) -> Result<Stage, Failure> {
         let client = Client::connect("stonith-ng", &ClientOptions::from_environment())
             .map_err(|error| Failure::connection_failed("the fencer", &error))?;
-        let mut stage = Stage { client, timeout_s, last_call: 0, has_status: BTreeMap::new() };
+        let mut stage =
+            Stage { client, timeout_s, last_call: 0, deadline: Instant::now(), has_status: BTreeMap::new() };
         let hello = Command::new(Request::Register { client_name: client_name.into() }, 0, 0, 0);
         stage.client.request(&hello.to_xml(), None).map_err(lost)?;
         Ok(stage)
@@ -106,7 +111,7 @@ impl Stage {
         has_status
     }
 
-    fn history(&mut self, target: &str) -> Result<Vec<HistoryEntry>, Failure> {
+    pub fn history(&mut self, target: &str) -> Result<Vec<HistoryEntry>, Failure> {
         self.last_call += 1;
         let request = Request::History { target: Some(target.to_owned()), known: None };
         let command = Command::new(request, self.last_call, options::SYNC, self.timeout_s);
@@ -115,47 +120,32 @@ impl Stage {
         Ok(list.as_ref().map(history_from_xml).unwrap_or_default().0)
     }
 
-    /// Whether the latest successful `off` names its target as the delegate, which is all that a fencer without evidence
-    /// shows of fencing by watchdog.
-    pub fn was_own_delegate(&mut self, target: &NodeName) -> Result<bool, Failure> {
-        let offs =
-            self.history(target)?.into_iter().filter(|it| it.state == OpState::Done && it.action == "off");
-        Ok(offs.max_by_key(|it| it.completed).and_then(|it| it.delegate).is_some_and(|name| *target == name))
-    }
-
-    /// Counts the reboots of the target that have succeeded or are pending.
-    pub fn reboots(&mut self, target: &str) -> Result<usize, Failure> {
-        // A pending reboot with several devices shows its current half.
-        Ok(self
-            .history(target)?
-            .iter()
-            .filter(|entry| {
-                entry.state.is_pending() || (entry.state == OpState::Done && entry.action == "reboot")
-            })
-            .count())
-    }
-
-    /// Fences or powers on the target, and waits for the result.
-    pub fn fence(&mut self, target: &str, action: &str) -> Result<ActionResult, Failure> {
+    /// Asks for the target to be fenced or powered on.
+    pub fn request_fencing(&mut self, target: &str, action: &str) -> Result<(), Failure> {
         self.last_call += 1;
         let fence = Fence { target: target.to_owned(), action: action.to_owned(), ..Fence::default() };
-        let command = Command::new(Request::Fence(fence), self.last_call, options::TIMEOUT_UPDATES, 60);
-        self.client.send(&command.to_xml()).map_err(lost)?;
-        let mut deadline = Instant::now() + Duration::from_secs(60) + GRACE;
-        loop {
-            let left = deadline.saturating_duration_since(Instant::now());
-            let Some(message) = self.client.next_event(Some(left)).map_err(lost)? else {
-                return Ok(ActionResult::not_done(ExecStatus::Timeout, "The fencer did not answer in time"));
-            };
-            match Event::from_xml(&message) {
-                Some(Event::Reply(reply)) if reply.call_id == self.last_call => return Ok(reply.result),
-                Some(Event::Timeout { call_id, timeout_s }) if call_id == self.last_call => {
-                    deadline = Instant::now() + Duration::from_secs(timeout_s.into()) + GRACE;
-                }
-                _ => {}
-            }
-        }
+        let command =
+            Command::new(Request::Fence(fence), self.last_call, options::TIMEOUT_UPDATES, FENCING_TIMEOUT_S);
+        self.deadline = deadline(FENCING_TIMEOUT_S);
+        self.client.send(&command.to_xml()).map_err(lost)
     }
+
+    /// Waits for the result of that request, at most for `patience`.
+    pub fn fencing_result(&mut self, patience: Duration) -> Result<Option<ActionResult>, Failure> {
+        match self.client.next_event(Some(patience)).map_err(lost)?.as_ref().and_then(Event::from_xml) {
+            Some(Event::Reply(reply)) if reply.call_id == self.last_call => return Ok(Some(reply.result)),
+            Some(Event::Timeout { call_id, timeout_s }) if call_id == self.last_call => {
+                self.deadline = deadline(timeout_s);
+            }
+            _ => {}
+        }
+        let is_late = Instant::now() > self.deadline;
+        Ok(is_late.then(|| ActionResult::not_done(ExecStatus::Timeout, "The fencer did not answer in time")))
+    }
+}
+
+fn deadline(timeout_s: u32) -> Instant {
+    Instant::now() + Duration::from_secs(timeout_s.into()) + GRACE
 }
 
 /// Whether an agent cuts a node off from its storage or network, and so leaves it running. Such agents unfence by themselves.

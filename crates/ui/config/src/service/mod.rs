@@ -14,7 +14,7 @@ mod setting;
 #[cfg(test)]
 mod tests;
 
-use crate::commit::{ChangeOptions, Proposal, commit, is_live};
+use crate::commit::{ChangeOptions, Proposal, commit};
 use addition::{Address, Service};
 use advice::lint::{self, AgentName, Agents};
 use agents::Standard;
@@ -23,7 +23,8 @@ use diagnostics::{Failure, names};
 use find::Sort;
 use model::ExitCode;
 use model::options::meta::CHECK;
-use operations::{Connection, Job, Operation, Preview, listed};
+use operations::is_live;
+use operations::{Connection, Operation, Preview, listed};
 use output::Output;
 use output::command_line::Tool;
 use setting::Setting;
@@ -189,7 +190,8 @@ fn collateral_of_stop(name: &str) -> Result<Option<String>, Failure> {
         return Ok(None);
     }
     let operation = Operation::Stop { resources: vec![name.to_owned()] };
-    let Preview { refusal, collateral, .. } = operations::preview(&Job { operation, timeout: None })?;
+    let Preview { refusal, collateral, .. } =
+        operations::preview(&operation.into(), &mut operations::Equipment::default())?;
     refusal.map_or(Ok(()), Err)?;
     Ok((!collateral.is_empty())
         .then(|| format!("the stop of {name} also interrupts {}", listed(&collateral))))

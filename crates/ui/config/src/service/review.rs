@@ -4,13 +4,13 @@
 use super::device::WATCHDOG_AGENT;
 use super::find::{address_parameter, resources};
 use super::pairs::{self, PARAMETERS};
-use crate::commit::is_live;
 use advice::drill::inspection::{Kind, Thing};
 use advice::lint::{self, AgentName, Agents, agent_label};
 use agents::Finder;
 use cib_client::filtered::valid_part;
 use cib_client::upgrade::acceptable;
 use diagnostics::names;
+use operations::is_live;
 use operations::listed;
 use scheduler::{Cluster, NodeKind};
 use std::collections::{BTreeMap, BTreeSet};

@@ -21,6 +21,8 @@ use crate::decide::request::{Join, Request};
 use crate::wire::{self, SILENCE_MAX};
 use diagnostics::Failure;
 use model::ExitCode;
+use operations::core::witness::Intent;
+use operations::{Forgotten, Operation};
 pub(crate) use programs::PATH;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -162,18 +164,18 @@ impl Agent {
             Request::BeginStopStandby(nodes) => reply(services::begin_standby(&nodes)),
             Request::EndStopStandby(nodes) => reply(services::end_standby(&nodes)),
             Request::RestartWithoutSbd => reply(units::restart_without_sbd()),
-            Request::SetOption { name, value } => reply(orders::set_option(&name, &value)),
-            Request::TestWitness(invitation) => reply(orders::test_witness(invitation.as_ref())),
+            Request::SetOption { name, value } => {
+                reply(orders::perform(Operation::SetOption { name, value }))
+            }
+            Request::TestWitness(invitation) => reply(witness::test_invitation(invitation.as_ref())),
             Request::TestPlace(place) => reply(keys::test_witness(&place)),
-            Request::AddWitness(invitation) => reply(orders::use_witness("add", &invitation)),
-            Request::ReplaceWitness(invitation) => reply(orders::use_witness("replace", &invitation)),
+            Request::AddWitness(invitation) => reply(witness::accept(Intent::Add, &invitation)),
+            Request::ReplaceWitness(invitation) => reply(witness::accept(Intent::Replace, &invitation)),
             Request::Hold(node, purpose) => reply(orders::hold(&node, purpose)),
             Request::Release(node) => reply(orders::release(&node)),
-            Request::Forget(node) => {
-                reply(programs::run(&["crm_node", "--force", "--remove", &node]).map(drop))
-            }
+            Request::Forget(node) => reply(Forgotten::named(&node).purge("crm_node")),
             Request::ForgetProofs(node) => reply(orders::forget_proofs(&node)),
-            Request::Settle => reply(orders::settle()),
+            Request::Settle => reply(orders::perform(Operation::Rest)),
             Request::QueryDevices(node) => reply(orders::query_devices(&node)),
             Request::TestWatchdog(node) => reply(orders::test_watchdog(&node)),
             Request::TestDevice(node) => reply(orders::test_device(&node)),

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The requests that act on the whole cluster. Each returns what is worth showing.
 
-use super::programs::{feed, run};
+use super::programs::run;
 use super::{AGENT, Fault, facts};
-use crate::decide::invitation::Invitation;
 use crate::decide::plan::Step;
 use crate::decide::prove::UNIT;
 use crate::decide::view::{Node, Presence, Purpose, STANDBY_MARK};
 use model::{ExitCode, NodeName};
-use operations::{Operation, perform};
+use operations::{Equipment, Operation};
 use std::time::{Duration, Instant};
 
 /// A drain is refused while a database's replica catches up with the test before.
@@ -19,24 +18,13 @@ fn state(node: &NodeName) -> Result<Node, Fault> {
     Ok(facts::view(&[])?.nodes.remove(node).ok_or_else(|| format!("the cluster has no node {node}"))?)
 }
 
+pub fn perform(operation: Operation) -> Result<(), Fault> {
+    Ok(operations::perform(operation.into(), &mut Equipment::default()).map(drop)?)
+}
+
 fn attribute(node: &NodeName, name: &str, value: Option<&str>) -> Result<(), Fault> {
-    let change = value.map_or(vec!["--delete"], |value| vec!["--update", value]);
-    run(&[&["crm_attribute", "--type", "nodes", "--node", node, "--name", name], &change[..]].concat())
-        .map(drop)
-}
-
-pub fn set_option(name: &str, value: &str) -> Result<(), Fault> {
-    run(&["crm_attribute", "--type", "crm_config", "--name", name, "--update", value]).map(drop)
-}
-
-pub fn test_witness(invitation: Option<&Invitation>) -> Result<(), Fault> {
-    invitation.map_or_else(|| run(&["systole", "witness", "test"]), |it| use_witness("test", it)).map(drop)
-}
-
-pub fn use_witness(subcommand: &str, invitation: &Invitation) -> Result<String, Fault> {
-    let mut words = vec!["systole", "witness", subcommand, &invitation.url];
-    words.extend(invitation.certificate.iter().flat_map(|certificate| ["--certificate", certificate]));
-    feed(&words, &format!("{}\n", invitation.key))
+    let values = vec![(name.to_owned(), value.map(str::to_owned))];
+    perform(Operation::SetAttributes { node: node.to_string(), values })
 }
 
 pub fn mark_standby(node: &NodeName, purpose: Purpose) -> Result<(), Fault> {
@@ -53,7 +41,7 @@ pub fn hold(node: &NodeName, purpose: Purpose) -> Result<(), Fault> {
     }
     let end = Instant::now() + DRAIN_PATIENCE;
     loop {
-        match perform(Operation::Drain { node: node.to_string(), force: false }).map_err(Fault::from) {
+        match perform(Operation::Drain { node: node.to_string(), force: false }) {
             Err(fault) if fault.code == ExitCode::UNSATISFIED.value() && Instant::now() < end => {
                 std::thread::sleep(DRAIN_PAUSE)
             }
@@ -75,11 +63,8 @@ pub fn release(node: &NodeName) -> Result<String, Fault> {
 }
 
 pub fn forget_proofs(node: &NodeName) -> Result<(), Fault> {
-    model::proof::ATTRIBUTES.into_iter().try_for_each(|name| attribute(node, name, None))
-}
-
-pub fn settle() -> Result<(), Fault> {
-    run(&["crm_resource", "--wait", "--timeout", "10min"]).map(drop)
+    let values = model::proof::ATTRIBUTES.map(|name| (name.to_owned(), None)).into();
+    perform(Operation::SetAttributes { node: node.to_string(), values })
 }
 
 pub fn query_devices(node: &NodeName) -> Result<String, Fault> {

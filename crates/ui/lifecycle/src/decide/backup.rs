@@ -6,7 +6,6 @@
 //! That option also marks the machines of an interrupted run, which a second one may overwrite.
 
 use super::facts::{Machine, Survey};
-use super::invitation::Invitation;
 use super::members::Members;
 use super::pause::{FIRST_SET, Pause};
 use super::plan::{Action, Goal, Obstacles, Plan, Step};
@@ -15,11 +14,11 @@ use super::spec::Spec;
 use super::view::witness_place;
 use super::{create, newcomers, sbd};
 use corosync_conf::Conf;
-use model::options::cluster::{
-    FENCING_DISARMED, STOP_ALL_RESOURCES, WITNESS, WITNESS_CERTIFICATE, WITNESS_SECRET,
-};
+use model::options::cluster::{FENCING_DISARMED, STOP_ALL_RESOURCES};
 use model::{NodeName, WallTime};
+use operations::core::pairs;
 use serde::{Deserialize, Serialize};
+use witness::Invitation;
 use xml::Element;
 
 /// All that a node needs besides the CIB.
@@ -171,15 +170,13 @@ fn prepared(wish: &Wish) -> Element {
     cib.remove_attr("have-quorum");
     cib.child_or_insert("status").clear();
     let configuration = cib.child_or_insert("configuration");
-    for set in configuration.child_or_insert("nodes").elements_mut().flat_map(Element::elements_mut) {
-        delete(set, &model::proof::ATTRIBUTES);
+    for node in configuration.child_or_insert("nodes").elements_mut() {
+        pairs::delete_all(node, &model::proof::ATTRIBUTES);
     }
     let options = configuration.child_or_insert("crm_config");
-    for set in options.elements_mut() {
-        delete(set, &[FENCING_DISARMED.name(), STOP_ALL_RESOURCES.name()]);
-        if wish.witness.is_some() {
-            delete(set, &[WITNESS.name(), WITNESS_SECRET.name(), WITNESS_CERTIFICATE.name()]);
-        }
+    pairs::delete_all(options, &[FENCING_DISARMED.name(), STOP_ALL_RESOURCES.name()]);
+    if wish.witness.is_some() {
+        pairs::delete_all(options, &operations::core::witness::OPTIONS);
     }
     const SET: &str = "cluster_property_set";
     match options.child_with_id_mut(SET, FIRST_SET) {
@@ -187,10 +184,6 @@ fn prepared(wish: &Wish) -> Element {
         None => options.push(Element::new(SET).with_attr("id", FIRST_SET).with_child(Pause::Restore.pair())),
     }
     cib
-}
-
-fn delete(set: &mut Element, names: &[&str]) {
-    set.remove_elements(|pair| pair.attr("name").is_some_and(|name| names.contains(&name)));
 }
 
 /// Writes all machines, also those of an interrupted run: the backup may have been corrected since.

@@ -5,7 +5,6 @@
 //! for the others: that is how an interrupted run goes on.
 
 use super::facts::{Machine, Survey};
-use super::invitation::Invitation;
 use super::newcomers;
 use super::plan::{Action, Goal, Obstacles, Plan, Step};
 use super::request::Request;
@@ -15,6 +14,7 @@ use super::timeouts::{Platform, Timeouts, detection_s, watchdog_wait_s};
 use corosync_conf::{Conf, Entry};
 use model::NodeName;
 use model::options::cluster::NODE_PENDING_TIMEOUT;
+use witness::Invitation;
 
 pub struct Wish {
     pub name: String,

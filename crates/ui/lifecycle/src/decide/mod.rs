@@ -5,7 +5,6 @@ pub mod backup;
 pub mod copy;
 pub mod create;
 pub mod facts;
-pub mod invitation;
 pub mod join;
 pub mod keys;
 pub mod links;

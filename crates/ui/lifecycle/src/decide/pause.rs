@@ -3,11 +3,9 @@
 
 use merge::PAUSE_PREFIX;
 use model::options::cluster::STOP_ALL_RESOURCES;
+pub use operations::core::pairs::BOOTSTRAP_OPTIONS as FIRST_SET;
 use serde::{Deserialize, Serialize};
 use xml::Element;
-
-/// The set whose options take precedence.
-pub const FIRST_SET: &str = "cib-bootstrap-options";
 
 /// Why no resource may run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

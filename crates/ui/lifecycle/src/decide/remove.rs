@@ -3,7 +3,6 @@
 
 use super::create::{add_witness, test_witness};
 use super::facts::Survey;
-use super::invitation::Invitation;
 use super::members::Members;
 use super::plan::{Goal, Obstacles, Plan, Step};
 use super::prove::release;
@@ -13,6 +12,7 @@ use super::view::Purpose;
 use corosync_conf::Conf;
 use model::NodeName;
 use std::slice;
+use witness::Invitation;
 
 pub struct Wish {
     pub node: NodeName,
@@ -142,7 +142,7 @@ fn keep_watchdogs_safe(wish: &Wish, target: &Conf, members: &Members<'_>, plan: 
                 "the cluster fences by watchdog, which the remaining nodes cannot do by themselves: {}remove \
                  stonith-watchdog-timeout and the watchdog's device and levels from the configuration",
                 match (is_pair, machine.facts.runs_own_sbd) {
-                    (true, true) => "use --witness with the line that systole witness invite prints, or ",
+                    (true, true) => "use --witness with the file that systole witness invite makes, or ",
                     (true, false) =>
                         "use systole-sbd.service in place of the distribution's sbd, and --witness, or ",
                     (false, _) => "",

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What a node's agent can be asked. Each request may be repeated, also after it was cut short.
 
-use super::invitation::Invitation;
 use super::plan::Step;
 use super::view::Purpose;
 use core::net::{IpAddr, SocketAddr};
@@ -9,6 +8,7 @@ use model::NodeName;
 use model::witness::Place;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use witness::Invitation;
 
 /// The folder in which a machine keeps the files of its earlier clusters.
 pub const FORMER: &str = "/var/lib/systole/former";

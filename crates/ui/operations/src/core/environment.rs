@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The inputs and outputs of an operation.
 
+use super::proof::{FencerAccess, Proof};
+use super::witness::WitnessAccess;
 use advice::replicated::Question;
 use advice::verdict::Probes;
 use diagnostics::Failure;
@@ -8,6 +10,7 @@ use messages::attrd::Body;
 use messages::inspection::{Answer, Trial};
 use model::{ExitCode, Now};
 use scheduler::Cluster;
+use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::time::Duration;
 use xml::Element;
@@ -43,6 +46,14 @@ pub trait Environment {
     }
     /// Tells the fencer that a node is off. By default there is none.
     fn confirm_off(&mut self, _node: &str) -> Result<(), Failure> {
+        Err(Failure::new(ExitCode::DISCONNECT, "the fencer cannot be asked"))
+    }
+    /// By default no witness can be reached.
+    fn witness(&mut self) -> Result<&mut (dyn WitnessAccess + '_), Failure> {
+        Err(Failure::new(ExitCode::DISCONNECT, "no witness can be asked"))
+    }
+    /// Gives access to the fence devices and watchdogs, for a test. By default there is none.
+    fn fencer(&mut self) -> Result<&mut (dyn FencerAccess + '_), Failure> {
         Err(Failure::new(ExitCode::DISCONNECT, "the fencer cannot be asked"))
     }
     fn local_node(&self) -> Option<String>;
@@ -95,7 +106,7 @@ pub enum Guard {
 }
 
 /// The progress of an operation.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     /// The first change is made.
     Begun,
@@ -114,6 +125,8 @@ pub enum Event {
         names: Vec<String>,
     },
     Note(String),
+    /// A fencing test has passed.
+    Proved(Proof),
 }
 
 impl Event {
@@ -128,7 +141,8 @@ impl Event {
             | Event::Disabled
             | Event::Enabled
             | Event::Waiting { .. }
-            | Event::GaveUp { .. } => None,
+            | Event::GaveUp { .. }
+            | Event::Proved(_) => None,
         }
     }
 }

@@ -22,6 +22,7 @@ mod node_restart;
 pub mod pairs;
 mod postgresql;
 mod preview;
+pub mod proof;
 mod relocate;
 mod replicas;
 mod replication;
@@ -38,6 +39,7 @@ mod switch;
 mod tests;
 mod vigil;
 mod wait;
+pub mod witness;
 mod work;
 
 pub use environment::{CommandEnd, Environment, Event, Guard, Interruption, Reading, START, STOP};

@@ -4,7 +4,7 @@
 use xml::Element;
 
 /// The set of cluster options that takes precedence (Pacemaker Explained, "Cluster Options").
-const BOOTSTRAP_OPTIONS: &str = "cib-bootstrap-options";
+pub const BOOTSTRAP_OPTIONS: &str = "cib-bootstrap-options";
 
 /// Sets a pair in the sets of `parent` that have this tag, or removes it. A new pair goes into the set `set_id`.
 pub fn set(parent: &mut Element, [tag, set_id]: [&str; 2], name: &str, value: Option<&str>) {
@@ -35,4 +35,11 @@ pub fn with_option(cib: &Element, name: &str, value: Option<&str>) -> Element {
     let options = cib.child_or_insert("configuration").child_or_insert("crm_config");
     set(options, ["cluster_property_set", BOOTSTRAP_OPTIONS], name, value);
     cib
+}
+
+/// Deletes these pairs from all sets of `parent`, also from those with a rule.
+pub fn delete_all(parent: &mut Element, names: &[&str]) {
+    for set in parent.elements_mut() {
+        set.remove_elements(|pair| pair.attr("name").is_some_and(|name| names.contains(&name)));
+    }
 }

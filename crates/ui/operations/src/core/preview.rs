@@ -11,8 +11,8 @@ use super::snapshot::Snapshot;
 use super::stage::{Stage, add_new, add_outcomes, is_caused};
 use super::switch::{Direction, Switch};
 use super::{
-    confirm_off, disarm, drain, drill, listed, loose, node_restart, refusal, relocate, replicas, replication,
-    restart, rolling, standby, wait,
+    confirm_off, disarm, drain, drill, listed, loose, node_restart, proof, refusal, relocate, replicas,
+    replication, restart, rolling, standby, wait, witness,
 };
 use advice::plan::Plan;
 use advice::verdict::Kind;
@@ -27,6 +27,8 @@ pub struct Preview {
     pub operation: Option<Operation>,
     /// Sentences that take the place of a plan.
     pub findings: Vec<String>,
+    /// The same for a dry run alone, where a real one says it by its result.
+    pub outline: Option<String>,
     /// `None` if only agents or the fencer act.
     pub plan: Option<Plan>,
     /// The resources that are interrupted although the user has not named them or their node.
@@ -46,7 +48,18 @@ pub struct Preview {
 pub fn preview(job: &Job, environment: &mut dyn Environment) -> Result<Preview, Failure> {
     let (runner, operation) = (&mut Runner::new(job, 0, environment), job.operation.clone());
     Ok(match &job.operation {
-        Operation::Settle { .. } | Operation::WithdrawConsent { .. } => Preview::of(operation, None),
+        Operation::Settle { .. }
+        | Operation::Rest
+        | Operation::SetOption { .. }
+        | Operation::WithdrawConsent { .. } => Preview::of(operation, None),
+        Operation::SetAttributes { node, .. } => {
+            runner.snapshot()?.node_name(node).map(|_| Preview::of(operation, None))?
+        }
+        Operation::Witness(change) => witness::preview(runner, change)?,
+        Operation::Prove { node, by_watchdog } => {
+            let outline = Some(proof::describe(runner, node, *by_watchdog)?);
+            Preview { outline, ..Preview::of(operation, None) }
+        }
         Operation::ConfirmOff { node } => match confirm_off::risk(&runner.snapshot()?, node)? {
             None => Preview::default(),
             risk => Preview::of(operation, risk),
@@ -84,6 +97,11 @@ fn simulate(job: &Job, snapshot: Snapshot, environment: &mut dyn Environment) ->
         }
         Operation::CleanUp(request) => Traces::find(&snapshot, request)?.stage(&snapshot)?,
         Operation::Settle { .. }
+        | Operation::Rest
+        | Operation::SetOption { .. }
+        | Operation::SetAttributes { .. }
+        | Operation::Witness(_)
+        | Operation::Prove { .. }
         | Operation::ConfirmOff { .. }
         | Operation::Disarm { .. }
         | Operation::Arm

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The operations, as the worker gets them.
 
-use super::{CleanUp, Promotion};
+use super::{CleanUp, Promotion, witness};
+use model::NodeName;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -38,6 +39,24 @@ pub enum Operation {
     /// Waits until the cluster has acted on a change. Fails if one of these resources should run, and does not.
     Settle {
         resources: Vec<String>,
+    },
+    /// Waits until the cluster has nothing to do, whatever runs then.
+    Rest,
+    /// Sets a cluster option.
+    SetOption {
+        name: String,
+        value: String,
+    },
+    /// Sets a node's permanent attributes or, for `None`, deletes them.
+    SetAttributes {
+        node: String,
+        values: Vec<(String, Option<String>)>,
+    },
+    Witness(witness::Change),
+    /// Resets a node in standby, and records what that has shown. Its watchdog does it if `by_watchdog`, or if nothing else could.
+    Prove {
+        node: NodeName,
+        by_watchdog: bool,
     },
     /// `name` is a node or a resource; `None` is the cluster.
     Maintenance {
@@ -101,6 +120,12 @@ pub struct Job {
     pub timeout: Option<Duration>,
 }
 
+impl From<Operation> for Job {
+    fn from(operation: Operation) -> Job {
+        Job { operation, timeout: None }
+    }
+}
+
 impl Job {
     /// Returns the name under which to change the CIB. After a change of the nodes or the status by a client that is not
     /// in `messages::cib::SAFE_CLIENTS`, the DC calls an election.
@@ -112,13 +137,18 @@ impl Job {
             Operation::Start { .. } => "systole-start",
             Operation::Stop { .. } => "systole-stop",
             Operation::Disarm { .. } | Operation::Arm => "systole-disarm",
+            Operation::Witness(_) => "systole-witness",
+            Operation::Prove { .. } => "systole-rehearse",
             Operation::Settle { .. }
+            | Operation::Rest
             | Operation::CleanUp(_)
             | Operation::ConfirmOff { .. }
             | Operation::Promote(_)
             | Operation::WithdrawConsent { .. }
             | Operation::Restore { .. } => "systole",
             Operation::Drill { .. }
+            | Operation::SetOption { .. }
+            | Operation::SetAttributes { .. }
             | Operation::Maintenance { .. }
             | Operation::Drain { .. }
             | Operation::Undrain { .. }

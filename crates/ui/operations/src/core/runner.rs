@@ -10,8 +10,8 @@ use super::switch::{self, Direction};
 use super::vigil::Vigil;
 use super::wait::POLL_INTERVAL;
 use super::{
-    confirm_off, disarm, drain, drill, forget, maintenance, marks, node_restart, relocate, replication,
-    restart, rolling, settle,
+    confirm_off, disarm, drain, drill, forget, maintenance, marks, node_restart, pairs, proof, relocate,
+    replication, restart, rolling, settle, standby, witness,
 };
 use diagnostics::Failure;
 use model::{ExitCode, Instant};
@@ -64,6 +64,15 @@ pub fn execute(job: &Job, number: u32, environment: &mut dyn Environment) -> Res
         Operation::Start { resources } => switch::run(runner, Direction::Start, resources),
         Operation::Stop { resources } => switch::run(runner, Direction::Stop, resources),
         Operation::Settle { resources } => settle::run(runner, resources),
+        Operation::Rest => settle::rest(runner),
+        Operation::SetOption { name, value } => {
+            runner.change(Guard::Configuration, |cib| pairs::with_option(cib, name, Some(value)))
+        }
+        Operation::SetAttributes { node, values } => {
+            runner.change(Guard::Configuration, |cib| standby::with_attributes(cib, node, values))
+        }
+        Operation::Witness(change) => witness::run(runner, change),
+        Operation::Prove { node, by_watchdog } => proof::run(runner, node, *by_watchdog),
         Operation::Maintenance { name, is_on } => maintenance::run(runner, name.as_deref(), *is_on),
         Operation::CleanUp(request) => forget::run(runner, request),
         Operation::ConfirmOff { node } => confirm_off::run(runner, node),

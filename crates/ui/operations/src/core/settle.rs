@@ -6,12 +6,18 @@ use super::expectation::Expectation;
 use super::runner::Runner;
 use super::snapshot::Snapshot;
 use super::stage::Stage;
-use super::wait::{self, Wait};
+use super::wait::{self, Seen, Wait};
 use super::{listed, refusal};
 use advice::health::{self, Health, ProblemKind, Subject};
 use diagnostics::Failure;
+use model::ExitCode;
 use std::collections::BTreeSet;
+use std::time::Duration;
 use xml::Element;
+
+/// The time in which a change of a node attribute, or a fencing's result, reaches the CIB.
+const QUIET_TIME: Duration = Duration::from_secs(2);
+const REST_PATIENCE: Duration = Duration::from_secs(600);
 
 /// Refuses where another partition may be in charge, so that this one cannot tell how an operation ends.
 pub(super) fn check_quorum(snapshot: &Snapshot) -> Result<(), Failure> {
@@ -100,4 +106,18 @@ pub(super) fn run(runner: &mut Runner<'_>, resources: &[String]) -> Result<(), F
         roots.iter().filter(|root| is_down(&health, root)).cloned().collect()
     })?;
     confirm(runner, &before, &reached, &roots)
+}
+
+/// Waits until the cluster has had nothing to do for a moment.
+pub(super) fn rest(runner: &mut Runner<'_>) -> Result<(), Failure> {
+    let (patience, mut idle_since) = (runner.timeout.unwrap_or(REST_PATIENCE), None);
+    let rested = wait::poll(runner, patience, |runner, now| {
+        idle_since = now.work().is_idle().then(|| idle_since.unwrap_or(runner.now()));
+        Ok(Seen::reached_if(idle_since.is_some_and(|since| runner.now().since(since) >= QUIET_TIME)))
+    })?;
+    rested.map(drop).map_err(|_| {
+        let text =
+            format!("the cluster is still at work after {} s; see 'systole explain'", patience.as_secs());
+        Failure::new(ExitCode::TIMEOUT, text)
+    })
 }

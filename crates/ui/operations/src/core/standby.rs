@@ -71,6 +71,10 @@ pub(crate) fn with_attribute(cib: &Element, node: &str, name: &str, new: Option<
     changed
 }
 
+pub(crate) fn with_attributes(cib: &Element, node: &str, values: &[(String, Option<String>)]) -> Element {
+    values.iter().fold(cib.clone(), |cib, (name, value)| with_attribute(&cib, node, name, value.as_deref()))
+}
+
 /// Returns `cib` without the attribute and without the node's holds, which no DC may be there to end.
 pub(crate) fn ended(cib: &Element, node: &str) -> Element {
     with_value(&hold::without(cib, |hold| sets(cib, node).any(|set| set.id() == hold.id())), node, None)

@@ -2,12 +2,12 @@
 //! Finds reachable peers (fping or ping), and runs commands and copies files there (pssh, pdsh or ssh).
 
 use super::PROGRAM;
-use crate::controller::{Controller, REPLY_TIMEOUT};
 use agents::secrets::{Secrets, sum_of};
 use cib_client::CibSession;
 use diagnostics::Failure;
 use model::ExitCode;
 use model::options::meta;
+use operations::controller::{Controller, REPLY_TIMEOUT};
 use output::{Entry, Message, Output};
 use std::ffi::{OsStr, OsString};
 use std::io;

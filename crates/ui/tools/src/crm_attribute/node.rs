@@ -5,10 +5,10 @@ use super::ToolEnvironment;
 use super::reader::Reader;
 use super::request::Request;
 use crate::attrd_updater::local_node;
-use crate::controller::{Controller, REPLY_TIMEOUT};
 use diagnostics::Failure;
 use model::options::meta;
 use model::{ExitCode, NodeName};
+use operations::controller::{Controller, REPLY_TIMEOUT};
 use xml::Element;
 
 /// A node in the CIB.

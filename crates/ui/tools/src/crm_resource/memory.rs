@@ -5,11 +5,11 @@
 use super::PROGRAM;
 use super::record::Record;
 use super::site::{Site, router};
-use crate::controller::{Controller, REPLY_TIMEOUT};
 use cib_client::attributes;
 use diagnostics::Failure;
 use messages::attrd::{Body, ClearFailure};
 use model::{CompatLevel, ExitCode};
+use operations::controller::{Controller, REPLY_TIMEOUT};
 use output::Output;
 use scheduler::{NodeId, NodeKind, ResourceId, Variant};
 use std::time::Instant;

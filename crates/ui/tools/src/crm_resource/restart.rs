@@ -62,7 +62,9 @@ pub(super) fn restart(site: &mut Site<'_>, out: &mut Output<'_>) -> Result<ExitC
     let timeout = (timeout_s > 0).then(|| Duration::from_secs(timeout_s));
     let job = Job { operation: Operation::Restart(restart), timeout };
     // The restart goes on if the output fails.
-    let result = operations::run(&job, Follow::ToEnd, &mut |event| drop(report(&event, site, &subject, out)));
+    let result = operations::run(&job, &mut operations::Equipment::default(), Follow::ToEnd, &mut |event| {
+        drop(report(&event, site, &subject, out))
+    });
     result.map(|()| ExitCode::OK).map_err(|failure| {
         failure.details.iter().chain(&failure.text).for_each(|line| out.error(line));
         Failure::bare(failure.code)
@@ -91,7 +93,7 @@ fn report(
             out.error(format_args!("Could not complete {step} of {name}, {count} resources remaining"));
             list(names, out)?;
         }
-        Event::Begun | Event::Note(_) => {}
+        Event::Begun | Event::Note(_) | Event::Proved(_) => {}
     }
     out.flush()
 }

@@ -72,9 +72,9 @@ pub async fn plan(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError>
 
 /// Splits the report of a dry run into that of `systole plan` and the command's notes; 422 if there is nothing to do.
 fn split_notes(mut report: tool::Members) -> Result<(tool::Members, Vec<String>), ApiError> {
-    let Report { change, operation, plan, .. } = Report::deserialize(&report).unwrap_or_default();
+    let Report { operation, plan, .. } = Report::deserialize(&report).unwrap_or_default();
     report.retain(|name, _| name != "change" && name != "operation");
-    let notes = [change.note, operation.note].concat();
+    let notes = operation.note;
     if plan.is_none() {
         let why =
             ["There is nothing to do.".to_owned()].into_iter().chain(notes).collect::<Vec<_>>().join("\n");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs the operations' own code against the simulated daemons, and judges it by the ground truth.
 
+mod equipment;
 mod promise;
 mod worker;
 

@@ -42,7 +42,10 @@ impl Promise {
         let all = run.world.physics.facts();
         let facts = || all.iter().skip(self.first_fact);
         let is_recent = |fact: &Fact| fact.at.elapsed() + UNNOTICED > run.clock();
-        if let Some(fenced) = facts().find(|it| self.was_calm && it.what == What::Fenced && !is_recent(it)) {
+        let is_tested = |fact: &Fact| matches!(&self.task, Task::Prove(node) if *node == fact.node);
+        if let Some(fenced) =
+            facts().find(|it| self.was_calm && it.what == What::Fenced && !is_recent(it) && !is_tested(it))
+        {
             return Some(format!("{} was fenced", fenced.node));
         }
         let has_just_failed = |id: &String| {
@@ -66,6 +69,19 @@ impl Promise {
             }
             Task::CleanUp(_) | Task::Maintain(_) | Task::ConfirmOff(_) => {
                 self.before.keys().filter(|_| self.was_calm).find_map(short)
+            }
+            Task::Witness(intent) => {
+                let pacts = &run.world.physics.pacts;
+                let mut nodes = run.names.iter().filter(|node| run.world.physics.has_power(node));
+                let is_amiss = |node: &&String| match (pacts.get(*node), intent) {
+                    (Some(pact), Some(_)) => pacts.values().any(|other| other.place != pact.place),
+                    (pact, intent) => pact.is_some() != intent.is_some(),
+                };
+                nodes.find(is_amiss).map(|node| format!("{node} has another pact"))
+            }
+            Task::Prove(node) => {
+                let was_off = facts().any(|it| it.node == *node && it.what == What::Dead);
+                (!was_off).then(|| format!("{node} was not off"))
             }
             Task::Restart(id, _) | Task::RollingRestart(id) => {
                 let only = if let Task::Restart(_, node) = &self.task { node.as_ref() } else { None };

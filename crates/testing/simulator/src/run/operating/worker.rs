@@ -12,6 +12,8 @@ use messages::cib::{Command, Reply, option, register};
 use messages::controller::Envelope;
 use messages::core::Service;
 use model::{CompatLevel, ExitCode, LegacyRc, Now};
+use operations::core::proof::FencerAccess;
+use operations::core::witness::WitnessAccess;
 use operations::core::{CommandEnd, Environment, Event, Guard, Interruption, Reading};
 use scheduler::Cluster;
 use std::collections::BTreeSet;
@@ -43,7 +45,9 @@ pub(super) struct Worker<'r, 's> {
     pub promise: Promise,
     /// The resources that the plan interrupts.
     pub planned: BTreeSet<String>,
-    desk: &'r str,
+    pub desk: &'r str,
+    /// The request to the fencer whose answer is awaited.
+    pub fencing: Option<i32>,
     life: Life,
     update: Option<Update>,
     has_begun: bool,
@@ -61,6 +65,7 @@ impl<'r, 's> Worker<'r, 's> {
             promise,
             planned,
             desk,
+            fencing: None,
             life,
             update: None,
             has_begun: false,
@@ -195,6 +200,7 @@ impl Environment for Worker<'_, '_> {
     fn read(&mut self) -> Result<Reading, Failure> {
         let reply = self.call(&Command::new("cib_query", 1, option::SYNC | option::SCOPE_LOCAL))?;
         let cib = reply.data.ok_or_else(|| Failure::bare(reply.rc.exit_code()))?;
+        let cib = if matches!(self.task, Task::Witness(_)) { self.with_witness_reports(cib) } else { cib };
         Ok(Reading { cib, is_partial: false })
     }
 
@@ -237,6 +243,14 @@ impl Environment for Worker<'_, '_> {
             self.run.apply(&Fault::Confirm(self.desk.to_owned(), node.to_owned()));
         }
         Ok(())
+    }
+
+    fn witness(&mut self) -> Result<&mut (dyn WitnessAccess + '_), Failure> {
+        if self.is_dead() { Err(Failure::bare(ExitCode::ERROR)) } else { Ok(self) }
+    }
+
+    fn fencer(&mut self) -> Result<&mut (dyn FencerAccess + '_), Failure> {
+        if self.is_dead() { Err(Failure::bare(ExitCode::ERROR)) } else { Ok(self) }
     }
 
     fn local_node(&self) -> Option<String> {

@@ -2,7 +2,6 @@
 //! Machines that carry out plans, and object to what would harm a real cluster.
 
 use crate::decide::facts::{Facts, Live, Machine, Ring, Survey, Watchdog};
-use crate::decide::invitation::Invitation;
 use crate::decide::pause::Pause;
 use crate::decide::plan::{Action, Obstacles, Plan};
 use crate::decide::request::{File, Request, STORED_CIB, digest};
@@ -12,6 +11,7 @@ use crate::decide::{create, join, listed};
 use corosync_conf::{Conf, KEY_FILE, sections};
 use model::NodeName;
 use std::collections::{BTreeMap, BTreeSet};
+use witness::Invitation;
 
 pub type Planner<'p> = &'p dyn Fn(&Survey) -> Result<Plan, Obstacles>;
 

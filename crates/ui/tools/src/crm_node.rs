@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `crm_node`: queries the controller for node identity, membership and quorum, and removes nodes.
 
-mod remove;
-
-use crate::controller::{Controller, REPLY_TIMEOUT};
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
+use operations::Forgotten;
+use operations::controller::{Controller, REPLY_TIMEOUT};
 use output::command_line::{self, CommonOptions, Group, IntegerError, Order, Tool};
 use output::{Entry, Message, Output};
-use remove::Forgotten;
 use std::cmp::Ordering;
 use std::ffi::OsString;
 use xml::Element;

@@ -13,10 +13,10 @@ use xml::Element;
 const CONTROLLER: &str = "the controller";
 
 /// Default reply timeout.
-pub(crate) const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
+pub const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A connection to the controller.
-pub(crate) struct Controller {
+pub struct Controller {
     client: Client,
     system: String,
     references: References,

@@ -1,17 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The cluster's witness and each node's report on it, as the CIB has them.
 
-use cib_client::live;
-use diagnostics::Failure;
+use model::NodeName;
 use model::sickness::FOREIGN_SBD_PAIR_PROBLEM;
 use model::witness::{Condition, Place, REPORT_ATTRIBUTE, Report};
-use model::{Interval, NodeName};
-use output::{Entry, Message};
-use scheduler::NodeKind;
-use std::time::{Duration, Instant};
-use tls::Trust;
-
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
+use scheduler::{Cluster, NodeKind};
 
 pub struct Standing {
     pub place: Option<Place>,
@@ -28,34 +21,17 @@ pub struct Node {
 }
 
 impl Standing {
-    pub fn read() -> Result<Standing, Failure> {
-        let cib = live::query_cib().map_err(|error| Failure::new(error.exit_code(), error))?;
-        let cluster = scheduler::unpack(&cib, cib_client::now()).0;
+    pub fn of(cluster: &Cluster) -> Standing {
         let node = |node: &scheduler::Node| Node {
             name: node.name.clone(),
             is_online: node.state.online,
             report: node.attributes.get(REPORT_ATTRIBUTE).and_then(|text| Report::parse(text)),
             has_foreign_sbd: node.attributes.contains_key(FOREIGN_SBD_PAIR_PROBLEM),
         };
-        Ok(Standing {
+        Standing {
             place: Place::read(|name| cluster.options.values.get(name).map(|value| &**value)),
             nodes: cluster.nodes.iter().filter(|node| node.kind == NodeKind::Cluster).map(node).collect(),
             fences_by_watchdog: cluster.watchdog_timeout().is_some(),
-        })
-    }
-
-    /// Returns the first state that is as wanted, or else the last one in time as the error.
-    pub fn wait(
-        timeout: Interval,
-        is_done: impl Fn(&Standing) -> bool,
-    ) -> Result<Result<Standing, Standing>, Failure> {
-        let start = Instant::now();
-        loop {
-            match Standing::read()? {
-                standing if is_done(&standing) => return Ok(Ok(standing)),
-                standing if start.elapsed() > Duration::from(timeout) => return Ok(Err(standing)),
-                _ => std::thread::sleep(POLL_INTERVAL),
-            }
         }
     }
 
@@ -79,7 +55,7 @@ impl Node {
     }
 
     /// Whether it uses a witness that the options no longer name.
-    fn lags(&self, place: Option<&Place>) -> bool {
+    pub fn lags(&self, place: Option<&Place>) -> bool {
         self.report
             .as_ref()
             .is_some_and(|report| report.place != 0 && Some(report.place) != place.map(Place::id))
@@ -117,56 +93,9 @@ impl Node {
         let error = self.report.as_ref().map(|report| &report.error).filter(|error| !error.is_empty());
         format!("{} {fact}{lag}{}", self.name, error.map(|error| format!(": {error}")).unwrap_or_default())
     }
-
-    fn entry(&self, place: Option<&Place>) -> Entry {
-        let mut entry = Entry::new("node").attr("name", &*self.name).attr("online", self.is_online);
-        if let Some(Report { condition, error, .. }) = &self.report {
-            entry = entry
-                .attr("condition", condition.word())
-                .attr("earlier", self.lags(place))
-                .attr("error", error);
-        }
-        entry.attr("summary", self.sentence(place))
-    }
 }
 
 /// An administrator may have set the option by hand, with a password in it.
 pub fn shown_url(place: &Place) -> String {
     model::secret::mask_by_form(&place.url, &['='])
-}
-
-fn shown_certificate(place: &Place) -> String {
-    match place.certificate.parse() {
-        Ok(Trust::System) => "from one of the system's authorities".to_owned(),
-        Ok(Trust::Authorities(_)) => "from the authority in the option witness-certificate".to_owned(),
-        Ok(Trust::Pinned(fingerprint)) => fingerprint.to_string(),
-        Err(why) => format!("invalid: {why}"),
-    }
-}
-
-impl Message for Standing {
-    fn text(&self, _quiet: bool) -> String {
-        let conditions = self.conditions();
-        match &self.place {
-            Some(place) => {
-                format!(
-                    "Witness: {}\nCertificate: {}\n{conditions}\n",
-                    shown_url(place),
-                    shown_certificate(place)
-                )
-            }
-            None if self.nodes.iter().all(|node| node.report.is_none()) => {
-                "The cluster has no witness\n".to_owned()
-            }
-            None => format!("The witness is being removed\n{conditions}\n"),
-        }
-    }
-
-    fn entry(&self) -> Option<Entry> {
-        let mut entry = Entry::new("witness").attr("configured", self.place.is_some());
-        if let Some(place) = &self.place {
-            entry = entry.attr("url", shown_url(place)).attr("certificate", shown_certificate(place));
-        }
-        Some(entry.items(self.nodes.iter().map(|node| node.entry(self.place.as_ref()))))
-    }
 }

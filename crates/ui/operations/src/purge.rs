@@ -15,7 +15,7 @@ use model::CompatLevel;
 use xml::Element;
 
 /// The node to purge, by name or ID.
-pub(super) struct Forgotten {
+pub struct Forgotten {
     name: Option<String>,
     id: Option<u32>,
 }
@@ -25,8 +25,12 @@ impl Forgotten {
     pub fn of(text: &str) -> Forgotten {
         match text.parse().ok().filter(|&id| id > 0) {
             Some(id) => Forgotten { name: None, id: Some(id) },
-            None => Forgotten { name: Some(text.to_owned()), id: None },
+            None => Forgotten::named(text),
         }
+    }
+
+    pub fn named(name: &str) -> Forgotten {
+        Forgotten { name: Some(name.to_owned()), id: None }
     }
 
     /// Purges the node from the controllers, attribute managers, fencers and finally the CIB.
