@@ -15,6 +15,7 @@ mod outage;
 mod report;
 mod samples;
 mod turns;
+mod verbs;
 mod wide;
 
 use anyhow::{Context, Result, ensure};
@@ -81,10 +82,18 @@ impl<'a> Bench<'a> {
     }
 
     fn cells(&self) -> Vec<Cell<'_>> {
-        [outage::cells, database::cells, crowd::cells, checks::cells, wide::cells, endurance::cells]
-            .into_iter()
-            .flat_map(|of| of(self))
-            .collect()
+        [
+            outage::cells,
+            database::cells,
+            crowd::cells,
+            checks::cells,
+            verbs::cells,
+            wide::cells,
+            endurance::cells,
+        ]
+        .into_iter()
+        .flat_map(|of| of(self))
+        .collect()
     }
 
     /// Returns a cell whose steps record samples, of `stack` unless they choose another.
@@ -146,7 +155,7 @@ mod tests {
 
     #[test]
     fn options_select_parts_stacks_and_rows() {
-        assert_eq!(selected("").unwrap().len(), 40);
+        assert_eq!(selected("").unwrap().len(), 41);
         assert_eq!(selected("--only crowd").unwrap(), ["crowd/systole", "crowd/debian"]);
         assert_eq!(
             selected("--row tuned --only crowd --stack debian").unwrap(),

@@ -36,7 +36,18 @@ pub fn boot(
     let remote = if stack.is_debian() { include_str!("tour/scenes/debian.sh") } else { "" };
     let image =
         stack.image("web", &["logrotate"], &[include_str!("web_cluster/image.sh"), remote].concat())?;
-    let setup = Setup { members: Some(members), ..Setup::new(&image, members + others) };
+    boot_image(paths, &image, members, others, totem)
+}
+
+/// Like [`boot`], with any image that has a stack.
+pub fn boot_image(
+    paths: &LabPaths,
+    image: &str,
+    members: usize,
+    others: usize,
+    totem: Option<&Totem>,
+) -> Result<Testbed> {
+    let setup = Setup { members: Some(members), ..Setup::new(image, members + others) };
     let generated = setup.corosync_conf();
     Testbed::boot_with(
         paths,

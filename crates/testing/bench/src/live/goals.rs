@@ -4,7 +4,7 @@
 
 use super::outage::{self, AFTER_DETECTION, MEMORY, Row, TUNED};
 use super::samples::{Samples, Series, Stack};
-use super::{crowd, database, wide};
+use super::{crowd, database, verbs, wide};
 use crate::goals::{Goal, Goals};
 use lab::services::postgres::Event;
 use lab::web_cluster::Nginx;
@@ -25,6 +25,8 @@ const DATABASE: [(Event, f64, f64); 3] =
     [(Event::Kill, 2.0, 1.5), (Event::Switchover, 0.8, 1.2), (Event::PowerCut, 0.8, 1.2)];
 /// The same for the CPU time of [`wide::STEPS`], by the numbers of cluster nodes and of remote nodes.
 const WIDE: [(u8, u8, [f64; 4]); 2] = [(16, 0, [2.0, 5.0, 3.0, 3.0]), (3, 100, [7.0, 4.0, 10.0, 5.0])];
+/// The least speed-up of a command over the faster of pcs and crmsh.
+const VERBS_LEAST: f64 = 5.0;
 /// The seconds by which the native agent's tuned outages may exceed the floor's.
 const ABOVE_FLOOR_MAX_S: f64 = 0.7;
 
@@ -73,6 +75,20 @@ pub fn check(samples: &Samples) -> Goals {
             goals.check(format!("{group}: Patroni by the native agent"), ratio, Goal::AtLeast(1.0));
             let excess = total(Stack::Floor).map(|floor| ours - floor);
             goals.check(format!("{group}: seconds above the floor"), excess, Goal::AtMost(ABOVE_FLOOR_MAX_S));
+        }
+    }
+    for (group, (verb, _)) in
+        verbs::SIZES.map(verbs::group).iter().flat_map(|it| verbs::VERBS.map(|verb| (it, verb)))
+    {
+        if let Some(ours) = median(Stack::Systole, group, verb) {
+            let of_peers =
+                verbs::PEERS.map(|peer| median(Stack::Systole, group, &verbs::peer_figure(verb, peer)));
+            let ratio = of_peers.into_iter().flatten().reduce(f64::min).map(|theirs| theirs / ours);
+            goals.check(
+                format!("{group}: {verb}: the faster tool by ours"),
+                ratio,
+                Goal::AtLeast(VERBS_LEAST),
+            );
         }
     }
     goals

@@ -26,7 +26,7 @@ pub struct Options {
     /// The number of samples of each figure in `outage`, `database` and the changes in `crowd`
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..))]
     pub rounds: u16,
-    /// The number of samples in `wide`, and of cold starts in `crowd`
+    /// The number of samples in `wide` and `verbs`, and of cold starts in `crowd`
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..))]
     pub large_rounds: u16,
     /// The resource class of nginx in `outage`
