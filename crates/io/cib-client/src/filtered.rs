@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Scheduling with a CIB that ACLs have filtered.
 //!
-//! The history's digests cover parameters that the user may not read, so to that user every such resource looks changed
-//! and due for a restart that never comes. Tools that schedule assume instead that resources run as they are
-//! configured.
+//! The history's digests cover parameters that the user may not read, or are masked themselves. So to that user every such
+//! resource looks changed, and due for a restart that never comes. Tools that schedule assume instead that resources run as
+//! they are configured.
 //!
 //! A view may also violate the schema, for example by a constraint on a hidden resource. Tools schedule its valid part.
 
@@ -193,6 +193,13 @@ mod tests {
             cib("<nvpair id='x' name='port' value='1'/><nvpair id='p' name='password' value='new'/>");
         *edited.child_or_insert("status") = view.child("status").unwrap().clone();
         assert!(restarts(&edited));
+    }
+
+    #[test]
+    fn a_masked_digest_in_a_saved_view_is_no_change() {
+        let digest = cib("").descendants().find_map(|it| it.attr("op-digest").map(str::to_owned)).unwrap();
+        let saved = xml::parse(&cib("").to_string().replace(&digest, model::secret::MASK)).unwrap();
+        assert!(restarts(&saved) && !restarts(&crate::without_masked_changes(saved, NOW)));
     }
 
     #[test]

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! CIBs whose passwords `crm_report` or another tool has masked.
+//! CIBs whose passwords `crm_report` or another tool has masked, or that a viewer has saved.
 
 use crate::filtered::without_definition_changes;
 use merge::secrets::FREE_TEXT;
@@ -18,10 +18,15 @@ pub fn masked_values(document: &Element) -> Vec<&str> {
     ids.collect()
 }
 
-/// Returns a CIB in which resources with masked parameters count as running with their present definition. Otherwise
+/// Whether an element of the status, or one below it, has a masked digest.
+fn has_masked_digest(element: &Element) -> bool {
+    element.descendants().any(|entry| entry.attr("op-digest").is_some_and(has_mask))
+}
+
+/// Returns a CIB in which resources with masked parameters or digests count as running with their present definition. Otherwise
 /// each would seem due for a restart. The result must never be written back.
 pub fn without_masked_changes(cib: Element, now: WallTime) -> Element {
-    if masked_values(&cib).is_empty() {
+    if masked_values(&cib).is_empty() && !cib.child("status").is_some_and(has_masked_digest) {
         return cib;
     }
     let resources =
@@ -42,7 +47,7 @@ pub fn without_masked_changes(cib: Element, now: WallTime) -> Element {
             old_state.descend(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::elements);
         for (history, old) in histories.into_iter().flat_map(Element::elements_mut).zip(old_histories) {
             let primitive = old.id().and_then(|id| id.split(':').next()).unwrap_or_default();
-            if !masked.contains(primitive) {
+            if !masked.contains(primitive) && !has_masked_digest(old) {
                 *history = old.clone();
             }
         }

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 
 #[test]
 fn a_viewer_sees_true_health_and_no_secret() {
-    Site::test(&thing("db"), &[secrets_are_masked, changes_are_refused_untried]);
+    Site::test(&thing("db"), &[secrets_are_masked, digests_are_masked, changes_are_refused_untried]);
 }
 
 fn secrets_are_masked(site: &Site) -> Result<()> {
@@ -26,6 +26,26 @@ fn secrets_are_masked(site: &Site) -> Result<()> {
         let (own, hers) = (own?, hers?);
         ensure!(own == hers && !own.contains("UNKNOWN"), "root sees:\n{own}\ncarol sees:\n{hers}");
     }
+    Ok(())
+}
+
+fn digests_are_masked(site: &Site) -> Result<()> {
+    let digests = site.ok("cibadmin -Q | grep -o 'digest=\"[0-9a-f]*' | cut -c9-")?;
+    let seen = site.ok("export CIB_user=carol; cibadmin -Q | tee saved.xml; systole history --json")?;
+    ensure!(!digests.is_empty() && !digests.lines().any(|digest| seen.contains(digest)), "{digests}{seen}");
+    for command in [
+        "systole explain",
+        "systole explain db --tries 0",
+        "crm_mon -1 --include=all --exclude=times,attributes",
+        "crm_simulate --live-check --run",
+    ] {
+        let (own, hers) = (site.ok(command)?, site.ok(&format!("CIB_user=carol {command}"))?);
+        ensure!(own == hers, "{command}: root sees:\n{own}\ncarol sees:\n{hers}");
+    }
+    let [own, saved] =
+        ["", "-x saved.xml"].map(|file| site.ok(&format!("systole explain db --tries 0 {file}")));
+    let (own, saved) = (own?, saved?);
+    ensure!(own == saved, "root sees:\n{own}\nthe saved view has:\n{saved}");
     Ok(())
 }
 

@@ -7,7 +7,9 @@ use super::outbox::Outbox;
 use super::replication::{Awaited, Change, Judgement, digest_check, sync};
 use super::timer::Timer;
 use super::{Based, Validity};
-use ::cib::acl::{Facts, check_positions, check_viewer, is_enabled, is_restricted, reads_all_but_secrets};
+use ::cib::acl::{
+    Facts, check_positions, check_viewer, is_enabled, is_restricted, reads_all_but_secrets, view,
+};
 use ::cib::schema::SchemaVersion;
 use ::cib::upgrade::Event;
 use ::cib::{CallOptions, Context, Operation, Outcome, Refusal, Request, Version, last_written, query};
@@ -87,7 +89,13 @@ impl Based {
                 Err(refusal) => Answer::refused(&refusal),
             },
             Operation::Ping => {
-                let (digest, version) = (self.config.digest_of(&self.cib), Version::of(&self.cib));
+                let (facts, version) = (self.context(now, message).acl, Version::of(&self.cib));
+                // With the digest, a user could test guesses at the parts that ACLs hide or mask.
+                let reads_all = |user| view(&self.cib, user, &facts).is_some_and(|seen| seen == self.cib);
+                let digest = match user.is_none_or(reads_all) {
+                    true => self.config.digest_of(&self.cib),
+                    false => model::secret::MASK.to_owned(),
+                };
                 let sender = message.attr("src").unwrap_or("local");
                 self.out.log(
                     Level::Info,
@@ -95,7 +103,6 @@ impl Based {
                 );
                 let mut pong =
                     digest_check::pong(message, &self.cib, &digest, level.feature_set(), &self.replica);
-                let facts = self.context(now, message).acl;
                 let is_masked = user.is_some_and(|user| reads_all_but_secrets(&self.cib, user, &facts));
                 pong.set_attr_opt(messages::cib::ONLY_MASKED, is_masked.then_some(true));
                 Answer::with(pong)

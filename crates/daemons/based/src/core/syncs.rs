@@ -7,6 +7,7 @@ use super::replication::loss::{self, Side};
 use super::replication::{Judgement, sync};
 use ::cib::store::Loser;
 use ::cib::{Request, Version};
+use merge::secrets::SecretNames;
 use messages::cib::CibMetadata;
 use messages::core::{EffectId, Level};
 use model::{Flaw, Now, flaw};
@@ -75,16 +76,27 @@ impl Based {
         write
     }
 
+    /// Nodes that have lost the same configuration arrive at the same ID. Every reader sees it, so it must not depend on a secret.
+    fn set_aside_id(&self, lost: &Element, configuration: &Element) -> String {
+        let mut masked = configuration.clone();
+        SecretNames::of(&[lost, &self.cib]).mask(&mut masked);
+        let mut parts = vec![(self.config.digest)(&masked, xml::Escaping::Modern)];
+        if masked != *configuration {
+            // These tell two configurations apart that differ only in a secret.
+            parts.push(Version::of(lost).revision().to_string());
+            parts.extend(lost.attr("update-origin").map(str::to_owned));
+        }
+        model::set_aside_id(history::line::hash(&Vec::from_iter(parts.iter().map(String::as_str))))
+    }
+
     fn set_aside(&mut self, node: &str, lost: &Element, shared: Option<model::Lineage>) {
         let Some((configuration, winner)) =
             lost.child("configuration").zip(self.cib.child("configuration").cloned())
         else {
             return;
         };
-        // Nodes that have lost the same configuration arrive at the same ID.
-        let digest = (self.config.digest)(configuration, xml::Escaping::Modern);
         let entry = SetAside {
-            id: model::set_aside_id(history::line::hash(&[&digest])),
+            id: self.set_aside_id(lost, configuration),
             node: node.to_owned(),
             revision: Version::of(lost).revision().to_string(),
             is_dismissed: false,

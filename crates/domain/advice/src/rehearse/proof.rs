@@ -55,8 +55,20 @@ fn settings(parameters: &Parameters, target: &str) -> Vec<String> {
                 plugs.find(|(host, _)| host.eq_ignore_ascii_case(target)).map(|(_, plug)| (name, plug)),
             );
         } else if **name != *PCMK_HOST_LIST.name() && !secret::is_secret(name) {
-            kept.insert(name, value.to_string());
+            kept.insert(name, secret::mask_by_form(value, &['=', ':']));
         }
     }
     kept.into_iter().map(|(name, value)| format!("{name}={value}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_password_within_a_value_is_no_setting() {
+        let of = |url: &str| settings(&Parameters::from_iter([("url".into(), url.into())]), "n1");
+        assert_eq!(of("https://admin:sesame@bmc1/"), of("https://admin:****@bmc1/"));
+        assert_ne!(of("https://admin:sesame@bmc1/"), of("https://admin:sesame@bmc2/"));
+    }
 }

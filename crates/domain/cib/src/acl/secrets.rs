@@ -7,10 +7,14 @@ use merge::secrets::{FREE_TEXT, ProbedAgents, SecretNames};
 use model::options::cluster::{NOTIFY_PREFIX, NOTIFY_SMTP, WITNESS};
 use model::options::cluster_option;
 use model::secret::{MASK, PLACEHOLDER, is_secret, mask_by_form};
-use xml::{Element, Node};
+use xml::{Element, Name, Node};
 
 /// The XML attributes with text that a person or an agent has written.
 const PROSE: [&str; 2] = ["description", "exit-reason"];
+
+/// The word in the name of each XML attribute and node attribute of the status that has a hash of parameters. A reader could test
+/// guesses against it. That holds also for the "secure" ones, which leave out only the secrets that an agent marks.
+const DIGEST: &str = "digest";
 
 /// Whether the denial of all pairs of this name is meant to hide a secret.
 pub(super) fn is_for_secrets(name: &str) -> bool {
@@ -31,16 +35,18 @@ impl<'c> Masker<'c> {
     }
 
     /// Returns the attributes of an element that have a secret, with their masked values. `ancestors` begin with the root.
-    pub fn attributes(&self, element: &Element, ancestors: &[&Element]) -> Vec<(&'static str, String)> {
+    pub fn attributes(&self, element: &Element, ancestors: &[&Element]) -> Vec<(Name, String)> {
         let masked = |name: &'static str| {
             let value = element.attr(name).filter(|value| !value.is_empty() && *value != PLACEHOLDER)?;
             let [masked] = match name == "value" && self.may_be_secret(element, value, ancestors) {
                 true => [Some(MASK.to_owned())],
                 false => self.names.masked([element], name),
             };
-            Some((name, masked.filter(|masked| masked != value)?))
+            Some((name.into(), masked.filter(|masked| masked != value)?))
         };
-        FREE_TEXT.into_iter().chain(PROSE).filter_map(masked).collect()
+        let names = element.attributes().iter().map(|attribute| attribute.name().clone());
+        let digests = names.filter(|name| name.contains(DIGEST)).map(|name| (name, MASK.to_owned()));
+        FREE_TEXT.into_iter().chain(PROSE).filter_map(masked).chain(digests).collect()
     }
 
     /// Whether neither the name nor the form of a value would show that it is a secret.
@@ -50,6 +56,7 @@ impl<'c> Masker<'c> {
             // The URL of a chat's webhook is its password.
             [_, _, section, ..] if section.name() == "alerts" => value.contains("://"),
             [_, _, section, ..] if section.name() == "crm_config" => is_of_later_release(name),
+            [_, section, ..] if section.name() == "status" => name.contains(DIGEST),
             [.., owner, set] if set.name() == "instance_attributes" => self.has_unknown_marks(owner),
             _ => false,
         }
@@ -107,8 +114,10 @@ mod tests {
             <acl_target id="otto"><role id="viewer"/><role id="owner"/></acl_target>
             <acl_target id="bert"><role id="viewer"/><role id="blind"/></acl_target></acls></configuration>
             <status><node_state id="1"><nvpair id="t" name="api-key" value="sesame"/>
+            <nvpair id="u" name='#digests-all' value="power:f:5e5a3e,"/><nvpair id="s" name='#digests-secure' value="power:f:5e5a3e,"/>
             <lrm_resource id="app" class="ocf" provider="p" type="probed">
-            <lrm_rsc_op id="op" operation="start" op-status="0" rc-code="0" op-secure-params=" pin "/>
+            <lrm_rsc_op id="op" operation="start" op-status="0" rc-code="0" op-secure-params=" pin "
+            op-digest="5e5a3e" op-restart-digest="5e5a3e" op-secure-digest="5e5a3e" op-later-digest="5e5a3e"/>
             </lrm_resource></node_state></status></cib>"#
         ))
         .unwrap()
@@ -128,6 +137,15 @@ mod tests {
         }
         assert!(["plain1", "plain2", "\"a1\""].iter().all(|part| seen(&cib, "carol").contains(part)));
         assert!(seen(&cib, "otto").contains("his-own") && !seen(&cib, "carol").contains("his-own"));
+    }
+
+    #[test]
+    fn no_digest_lets_a_guess_be_tested() {
+        let cib = cib("");
+        let past = view_of_past(&cib, &cib, Some("carol"), &Facts::default()).unwrap().to_string();
+        for seen in [seen(&cib, "carol"), seen(&cib, "otto"), past] {
+            assert!(!seen.contains("5e5a3e") && seen.contains("op-digest=\"****\""), "{seen}");
+        }
     }
 
     #[test]

@@ -3,7 +3,7 @@
 
 use super::settings::FenceLevel;
 use ::cib::Operation;
-use cib_client::filtered::{is_filtered, relabel_if_validated, valid_part};
+use cib_client::filtered::{is_filtered, relabel_if_validated, valid_part, without_definition_changes};
 use cib_client::live;
 use cib_client::upgrade::acceptable;
 use cib_client::{AccessError, CibAccess, CibLocation};
@@ -81,7 +81,7 @@ pub(super) fn ask(
             None => {}
         }
     }
-    let cib = match query(place) {
+    let cib = match query(place, now) {
         Ok(Ok(cib)) => cib,
         Ok(Err(refusal)) => return Err(Failure::new(refusal.exit_code(), refusal)),
         Err(AccessError::Connect(error)) if daemons.pacemakerd_state.is_none() => {
@@ -112,7 +112,7 @@ pub(super) fn ask(
     Ok(Answer::Status(Box::new(Snapshot { cluster, daemons, fencing })))
 }
 
-fn query(place: CibLocation) -> Result<Result<Element, live::LiveError>, AccessError> {
+fn query(place: CibLocation, now: WallTime) -> Result<Result<Element, live::LiveError>, AccessError> {
     let mut cib = CibAccess::open_at(place, "crm_mon")?;
     let answer = cib.call(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL), TIMEOUT)?;
     let view = match answer.data {
@@ -120,8 +120,11 @@ fn query(place: CibLocation) -> Result<Result<Element, live::LiveError>, AccessE
         None if answer.rc.is_ok() => return Ok(Err(live::LiveError::Empty)),
         None => return Ok(Err(live::LiveError::Refused(answer.rc))),
     };
-    // A view that violates the schema could not be upgraded.
-    Ok(Ok(if is_filtered(&mut cib, &view) { valid_part(view) } else { relabel_if_validated(&cib, view) }))
+    Ok(Ok(match is_filtered(&mut cib, &view) {
+        // A view that violates the schema could not be upgraded.
+        true => valid_part(without_definition_changes(view, now)),
+        false => relabel_if_validated(&cib, view),
+    }))
 }
 
 /// Queries the fencing history.

@@ -24,7 +24,8 @@ pub(super) fn cib(
 ) -> Result<Element, Failure> {
     let cib = match options.source() {
         Source::Live => {
-            live::query_cib().map_err(|error| Failure::new(error.exit_code(), error.to_string()))?
+            let answer = live::query_for_scheduling(cib_client::now());
+            answer.map_err(|error| Failure::new(error.exit_code(), error.to_string()))?.0
         }
         Source::File(path) => read_file(path).map_err(unreadable)?,
         Source::Pipe => read_pipe(input).map_err(unreadable)?,

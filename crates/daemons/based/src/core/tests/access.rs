@@ -63,6 +63,22 @@ fn an_unprivileged_client_cannot_act_for_others() {
 }
 
 #[test]
+fn a_ping_has_the_digest_only_for_a_user_who_may_read_all_that_it_covers() {
+    let mut cluster = cluster_with_acls("olaf", false);
+    let ping = |cluster: &mut Cluster| {
+        let pong = cluster.call(0, Command::new("ping", 0, option::SCOPE_LOCAL)).data.unwrap();
+        pong.attr("digest").unwrap().to_owned()
+    };
+    assert_eq!(ping(&mut cluster), cluster.digests()[0]);
+    let secret = "<configuration><crm_config><cluster_property_set id='o'><nvpair id='w' name='witness-secret' value='sesame'/>\
+         </cluster_property_set></crm_config><acls><acl_role id='see'>\
+         <acl_permission id='p3' kind='deny' xpath=\"//nvpair[@name='password']\"/></acl_role></acls></configuration>";
+    let change = Command::new("cib_modify", 0, option::NONE).section("configuration");
+    assert!(cluster.call(1, change.data(xml::parse(secret).unwrap())).rc.is_ok());
+    assert_eq!(ping(&mut cluster), model::secret::MASK);
+}
+
+#[test]
 fn a_user_under_acls_is_held_to_them_on_all_nodes() {
     let mut cluster = cluster_with_acls("olaf", false);
     let seen = cluster.call(0, Command::new("cib_query", 0, option::NONE));

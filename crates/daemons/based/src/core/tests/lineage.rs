@@ -115,6 +115,28 @@ fn quorums_of_one_node_are_compared_by_epoch() {
 }
 
 #[test]
+fn the_name_of_a_set_aside_configuration_does_not_depend_on_its_secrets() {
+    let names = |parameter: &str, value: &str| {
+        let mut cluster = Cluster::running(2);
+        cluster.ring_with(8, &[0], true);
+        cluster.make(&[0], &["a", "b"]);
+        cluster.start(12, &[1]);
+        let device = format!(
+            "<primitive id='power' class='stonith' type='f'><instance_attributes id='i'>\
+             <nvpair id='p' name='{parameter}' value='{value}'/></instance_attributes></primitive>"
+        );
+        let create = Command::new("cib_create", 5, option::NONE).section("resources");
+        cluster.send(1, create.data(xml::parse(&device).unwrap()).to_xml(), true);
+        cluster.settle(&[1]);
+        cluster.rejoin(16, 0);
+        assert_eq!(cluster.set_aside(0), ["old power"]);
+        Vec::from_iter(set_aside::open(cluster.nodes[0].core.cib()).map(|entry| entry.id))
+    };
+    assert_eq!(names("password", "sesame"), names("password", "other"));
+    assert_ne!(names("plug", "1"), names("plug", "2"));
+}
+
+#[test]
 fn a_later_term_loses_if_its_majority_has_forgotten_a_written_change() {
     let mut cluster = Cluster::running(3);
     let snapshot = (cluster.nodes[1].written.clone(), cluster.nodes[1].notes_on_disk.clone());
