@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -27,7 +27,19 @@ impl Server {
         let cib = folder.path().join("cib.xml");
         std::fs::copy(dev_support::root().join("docs/example.xml"), &cib)?;
         let mut command = Command::new(env!("CARGO_BIN_EXE_systole"));
-        command.args(["web", "--listen=127.0.0.1:0", "--login=key"]).args(options).env("CIB_file", &cib);
+        command.env("CIB_file", &cib);
+        Server::of(command, options, cib, folder)
+    }
+
+    /// Serves the cluster of a node. `on` is the script that runs a command there.
+    pub fn on_node(on: &Path, node: &str) -> Result<Server> {
+        let mut command = Command::new(on);
+        command.args([node, "systole"]);
+        Server::of(command, &[], PathBuf::new(), tempfile::tempdir()?)
+    }
+
+    fn of(mut command: Command, options: &[&str], cib: PathBuf, folder: tempfile::TempDir) -> Result<Server> {
+        command.args(["web", "--listen=127.0.0.1:0", "--login=key"]).args(options);
         let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
         let mut line = String::new();
         BufReader::new(child.stdout.take().context("no output")?).read_line(&mut line)?;
@@ -69,13 +81,13 @@ impl Server {
         Answer::read(stream)
     }
 
-    fn get(&self, path: &str) -> Result<Value> {
+    pub fn get(&self, path: &str) -> Result<Value> {
         let answer = self.ask("GET", path, &[], "")?;
         ensure!(answer.status == 200, "{path}: {answer:?}");
         Ok(serde_json::from_str(&answer.body)?)
     }
 
-    fn post(&self, path: &str, body: &Value) -> Result<Value> {
+    pub fn post(&self, path: &str, body: &Value) -> Result<Value> {
         let answer = self.ask("POST", path, &[], &body.to_string())?;
         ensure!(answer.status == 200, "{path}: {answer:?}");
         Ok(serde_json::from_str(&answer.body)?)

@@ -5,6 +5,7 @@ mod attributes;
 mod config;
 mod everyday;
 mod operations;
+mod page;
 mod service;
 mod set_aside;
 mod state;

@@ -22,6 +22,7 @@ const VALUES: [(&[&str], &str); 6] = [
 
 /// The rest of each command that a message only names, or that would ask a question.
 const COMPLETIONS: &[(&str, &str)] = &[
+    ("systole cluster prove n2", "--help"),
     ("systole cluster start", "--help"),
     ("systole cluster stop", "--help"),
     ("cibadmin --modify", "--xml-text '<cib admin_epoch=\"0\"/>'"),
@@ -44,14 +45,16 @@ const COMPLETIONS: &[(&str, &str)] = &[
     ("systole lint", "|| [ $? -le 2 ]"),
     ("systole local-hub", "--help"),
     ("systole plan", "live saved.xml"),
-    ("systole rehearse --for-real n2", "--help"),
     ("systole postgresql restore", "--help"),
     ("systole viewer add", "--help"),
 ];
 
 #[test]
 fn suggested_commands_work() {
-    Site::test(&thing("db"), &[the_command_of_status_lifts_a_ban, every_quoted_command_succeeds]);
+    Site::test(
+        &thing("db"),
+        &[the_command_of_status_lifts_a_ban, the_commands_of_explain_work, every_quoted_command_succeeds],
+    );
 }
 
 fn the_command_of_status_lifts_a_ban(site: &Site) -> Result<()> {
@@ -72,6 +75,38 @@ fn the_command_of_status_lifts_a_ban(site: &Site) -> Result<()> {
     ))?;
     site.calls()?;
     site.prints(0, "systole status", "no problems")
+}
+
+fn the_commands_of_explain_work(site: &Site) -> Result<()> {
+    site.ok("systole move db n1")?;
+    let stop = "crm_resource -r db --meta -p target-role -v Stopped";
+    for (fault, remedy) in [
+        (stop.to_owned(), "systole start db"),
+        (
+            format!(
+                "{stop}; crm_resource --wait; systole maintenance on; crm_resource -r db --meta -d target-role"
+            ),
+            "systole maintenance off",
+        ),
+        (
+            format!(
+                "{stop}; crm_resource --wait; crm_resource -r db --meta -p is-managed -v false; crm_resource -r db --meta -d target-role"
+            ),
+            "systole service set db is-managed=",
+        ),
+        (
+            "crm_resource -r db --ban -N n2; crm_resource -r db --ban -N n3; crm_standby -N n1 -v on"
+                .to_owned(),
+            "systole node undrain n1",
+        ),
+    ] {
+        site.ok(&fault)?;
+        site.calls()?;
+        site.prints(0, "systole explain db", &format!("      {remedy}\n"))?;
+        site.prints(0, &format!("{remedy} --yes && crm_resource -r db --locate"), "db is running on")?;
+    }
+    site.ok("crm_resource -r db --clear")?;
+    site.calls().map(drop)
 }
 
 fn collect(path: &Path, found: &mut BTreeSet<String>) -> Result<()> {

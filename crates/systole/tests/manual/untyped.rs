@@ -147,7 +147,7 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "crm node online",
             "crm node standby node3",
             "crm_report --from \"2026-01-31 13:05:00\" /tmp/report",
-            "crm_resource --cleanup --resource mail",
+            "systole cleanup mail",
             "crm_resource -r app --meta -p monitor-pid-file -v /run/app.pid",
             "systole service set web --check http://10.0.0.10/health",
             "systole service add shop --unit nginx --address 10.0.0.50/24 \\",

@@ -73,9 +73,8 @@ pub fn report(
     let (cib, now) = (&sight.completed(cib), effective_time(cib));
     let (cluster, _) = scheduler::unpack_with_reasons(cib, now);
     let schedule = scheduler::plan(&cluster, &scheduler::Options::default());
+    let mut sandbox = Sandbox::new(matches!(knowledge, Knowledge::Watched(watched) if watched.is_file));
     let waiting = Waiting::new(knowledge, sight, &cluster, &schedule);
-    let mut sandbox = Sandbox::default();
-    let mut perform = |command: &str, cib: &xml::Element| sandbox.perform(command, cib);
     let Some(name) = query.resource else {
         if query.node.is_some() || query.action.is_some() {
             return Err(Failure::usage("--on and --action require RESOURCE"));
@@ -87,7 +86,6 @@ pub fn report(
             sight,
             &crate::agents::own(&cluster),
             query.tries,
-            &mut perform,
         );
         found.verdict = waiting.complete(found.verdict);
         out.emit(&overview::Report { overview: found, waiting, style })?;
@@ -130,7 +128,7 @@ pub fn report(
         let budget = Budget { runs: query.tries, ..Budget::default() };
         let (cluster, schedule) = (&cluster, &schedule);
         let wish = SearchRequest { cib, now, cluster, schedule, resource, to: node, budget };
-        explain::smallest_changes(&wish, &mut perform)
+        explain::smallest_changes(&wish, &mut |command, cib| sandbox.perform(command, cib))
     });
     let hint = missing_agent(&cluster, resource).as_ref().map(misspelt::hint);
     let left_behind = explain::left_behind(cib, name).iter().map(|it| it.id.to_owned()).collect();
@@ -154,6 +152,12 @@ fn meant_by(cluster: &Cluster, name: &str) -> Option<(ResourceId, Vec<ResourceId
 }
 
 fn unknown_resource(cluster: &Cluster, name: &str) -> Failure {
+    if cluster.node_named(name).is_some() {
+        let node = shell_quoting::quote(name);
+        let text =
+            format!("{name} is a node; see 'systole status {node}', or name a resource and add --on {node}");
+        return Failure::new(ExitCode::NOSUCH, text);
+    }
     let mut known: Vec<&str> = in_order(cluster).map(|id| base_name(&cluster.resource(id).id)).collect();
     known.dedup();
     let all = match known.len() {
@@ -195,7 +199,13 @@ fn places(places: &[Place]) -> String {
 }
 
 fn present_places(what: &Explanation) -> String {
-    if what.now.is_empty() && what.is_unprobed { "unknown".to_owned() } else { places(&what.now) }
+    let is_down = |part: &&Explanation| what.kind == "group" && part.now.is_empty();
+    let down = Vec::from_iter(what.parts.iter().filter(is_down).map(|part| part.resource.as_str()));
+    match what.now.is_empty() {
+        true if what.is_unprobed => "unknown".to_owned(),
+        false if !down.is_empty() => format!("{}, without {}", places(&what.now), down.join(", ")),
+        _ => places(&what.now),
+    }
 }
 
 impl Message for Report<'_> {

@@ -12,7 +12,7 @@ pub(super) fn hint(missing: &MissingAgent) -> String {
     let Some(meant) = nearest(&missing.agent) else {
         let resource = quote(&missing.resource);
         return format!(
-            "correct the agent's name, or install it and run: crm_resource --refresh --resource {resource}"
+            "correct the agent's name, or install it and run: systole cleanup {resource} --refresh"
         );
     };
     format!("did you mean {}? {}", agent_name(&meant), correction(&missing.resource, &meant))

@@ -129,16 +129,8 @@ impl Status {
         let (cib, now) = (&sight.completed(cib), effective_time(cib));
         let cluster = scheduler::unpack(cib, now).0;
         let schedule = scheduler::plan(&cluster, &scheduler::Options::default());
-        let found = overview(
-            (cib, now),
-            &cluster,
-            &schedule,
-            sight,
-            &crate::agents::own(&cluster),
-            0,
-            &mut |_, _| None,
-        )
-        .verdict;
+        let found =
+            overview((cib, now), &cluster, &schedule, sight, &crate::agents::own(&cluster), 0).verdict;
         let found =
             Waiting::new(Knowledge::Observed(observation), sight, &cluster, &schedule).complete(found);
         let all = found.concerns().len();

@@ -25,6 +25,8 @@ pub struct Watched {
     pub sight: Sight,
     pub progress: Progress,
     pub probes: Probes,
+    /// The caller follows a CIB file, and applies suggested commands to it.
+    pub is_file: bool,
 }
 
 pub(super) struct Waiting<'a> {

@@ -167,6 +167,11 @@ impl Gate {
         xml::parse_bytes(&bytes).ok().filter(|cib| cib.child("configuration").is_some())
     }
 
+    /// Whether a CIB file takes the place of a cluster.
+    pub fn is_file(&self) -> bool {
+        self.watch.place().is_some_and(|place| place.file.is_some())
+    }
+
     /// Runs an action on the cluster.
     pub fn perform(&self, action: &Action) -> io::Result<Outcome> {
         perform::perform(self.watch.site(), self.place()?, action, &self.acts_as)

@@ -127,7 +127,12 @@ impl Snapshot {
 
     /// Returns what an explanation needs besides the CIB.
     pub fn watched(&self) -> Watched {
-        Watched { sight: self.sight, progress: self.progress().clone(), probes: self.probes.clone() }
+        Watched {
+            sight: self.sight,
+            progress: self.progress().clone(),
+            probes: self.probes.clone(),
+            is_file: false,
+        }
     }
 
     /// Updates the snapshot incrementally. Returns `None` if a full update is needed.

@@ -19,6 +19,39 @@ const OPERATIONS: [(&str, &[&str], &[&str]); 4] = [
     ("drain", &["node", "drain"], &["node"]),
 ];
 
+/// More of them, for a running cluster. On a CIB file or an earlier CIB, the tool of [`KINDS`] with that name takes their place.
+const VERBS: [(&str, &[&str], &[&str]); 10] = [
+    ("start", &["start"], &["resource"]),
+    ("stop", &["stop"], &["resource"]),
+    ("cleanup", &["cleanup"], &["resource"]),
+    ("online", &["node", "undrain"], &["node"]),
+    ("maintenance", &["maintenance", "on"], &["node"]),
+    ("ready", &["maintenance", "off"], &["node"]),
+    ("maintenance-all", &["maintenance", "on"], &[]),
+    ("ready-all", &["maintenance", "off"], &[]),
+    ("maintenance-resource", &["maintenance", "on"], &["resource"]),
+    ("ready-resource", &["maintenance", "off"], &["resource"]),
+];
+
+/// The CIB that a change is for.
+#[derive(Clone, Copy)]
+pub struct Target<'c> {
+    pub cib: Option<&'c Element>,
+    /// A cluster acts on it: it is neither a file nor an earlier CIB.
+    pub is_live: bool,
+}
+
+impl Target<'_> {
+    /// Whether the verb for an action would do what the request asks for. `systole maintenance` takes the name of a remote
+    /// node's connection for that node.
+    fn takes_verb(self, action: &str, resource: Option<&str>) -> bool {
+        let mut states = self.cib.and_then(|cib| cib.child("status")).into_iter().flat_map(Element::elements);
+        let is_of_resource = matches!(action, "maintenance-resource" | "ready-resource");
+        self.is_live
+            && !(is_of_resource && resource.is_some() && states.any(|it| it.attr("uname") == resource))
+    }
+}
+
 /// A requested change.
 #[derive(Debug)]
 pub enum Change {
@@ -31,12 +64,11 @@ pub enum Change {
 /// A `systole` subcommand that plans before it acts.
 #[derive(Debug)]
 pub struct PlannedCommand {
-    subcommand: &'static [&'static str],
+    /// The command line up to the options, from `systole` on.
+    words: Vec<String>,
+    /// The options that the request has chosen.
+    options: Vec<String>,
     operands: Vec<String>,
-    /// The node that a clone's instance is to leave.
-    from: Option<String>,
-    /// Overrides a refusal.
-    is_forced: bool,
     is_operation: bool,
     edit: Option<Edit>,
 }
@@ -53,7 +85,7 @@ impl Change {
     /// Parses a request body; 400 if it is incomplete. `is_offered` accepts the lines of the action `command`.
     pub fn parse(
         body: &ChangeRequest,
-        cib: Option<&Element>,
+        target: Target<'_>,
         visitor: &Visitor,
         is_offered: impl Fn(&str) -> bool,
     ) -> Result<Change, ApiError> {
@@ -66,22 +98,29 @@ impl Change {
                 Some(text) => Ok(text.to_owned()),
                 None => Err(ApiError::bad_request(format!("'{name}' needs a '{field}'"))),
             };
-        let from = body
-            .from
-            .as_deref()
-            .filter(|_| name == "relocate")
-            .map(|_| required("from", &body.from))
-            .transpose()?;
-        let is_forced = body.force == Some(true) && matches!(name, "relocate" | "drain");
-        let planned = |subcommand, operands, is_operation, edit| {
-            Ok(Change::Planned(PlannedCommand { subcommand, operands, from, is_forced, is_operation, edit }))
+        let mut options = Vec::new();
+        if name == "relocate" && body.from.is_some() {
+            options.push(format!("--from={}", required("from", &body.from)?));
+        }
+        if name == "cleanup" && body.node.as_deref().is_some_and(|node| !node.is_empty()) {
+            options.push(format!("--node={}", required("node", &body.node)?));
+        }
+        if body.force == Some(true) && matches!(name, "relocate" | "drain") {
+            options.push("--force".to_owned());
+        }
+        let planned = |subcommand: &[&str], operands, is_operation, edit| {
+            let words = Action::of_words(&[&["systole"], subcommand].concat()).argv;
+            Ok(Change::Planned(PlannedCommand { words, options, operands, is_operation, edit }))
         };
-        if let Some((_, subcommand, fields)) = OPERATIONS.iter().find(|(known, ..)| *known == name) {
+        let verbs = VERBS.iter().filter(|_| target.takes_verb(name, body.resource.as_deref()));
+        if let Some((_, subcommand, fields)) =
+            OPERATIONS.iter().chain(verbs).find(|(known, ..)| *known == name)
+        {
             let operands = [("resource", &body.resource), ("node", &body.node)]
                 .into_iter()
                 .filter(|(it, _)| fields.contains(it));
             let operands = operands.map(|(field, value)| required(field, value)).collect::<Result<_, _>>()?;
-            return planned(*subcommand, operands, true, None);
+            return planned(subcommand, operands, true, None);
         }
         let action = match name {
             "undo" => {
@@ -108,8 +147,18 @@ impl Change {
                 Err("only commands offered by an explanation can be run: request the explanation again"
                     .into())
             }
-            "command" => Action::of_command(&required("command", &body.command)?),
-            "clear" => Action::clear(cib, body.resource.as_deref()),
+            "command" => match Action::of_command(&required("command", &body.command)?) {
+                Ok(Action { argv, .. }) if argv[0] == "systole" => {
+                    return planned(
+                        &Vec::from_iter(argv[1..].iter().map(String::as_str)),
+                        Vec::new(),
+                        true,
+                        None,
+                    );
+                }
+                tool => tool,
+            },
+            "clear" => Action::clear(target.cib, body.resource.as_deref()),
             _ if KINDS.iter().any(|kind| kind.name == name) => {
                 Action::new(name, body.resource.as_deref(), body.node.as_deref())
             }
@@ -138,7 +187,7 @@ impl Change {
         }
     }
 
-    /// Returns the command that carries out a restart, move or drain to its end, and reports as JSON.
+    /// Returns the command that carries out an operation to its end, and reports as JSON.
     pub fn operation(&self) -> Option<Action> {
         let Change::Planned(command) = self else { return None };
         command.is_operation.then(|| command.with(&["--yes", "--output-as=json"]))
@@ -163,9 +212,8 @@ impl PlannedCommand {
     }
 
     fn with(&self, options: &[&str]) -> Action {
-        let mut action = Action::of_words(&[&["systole"], self.subcommand, options].concat());
-        action.argv.extend(self.from.as_ref().map(|node| format!("--from={node}")));
-        action.argv.extend(self.is_forced.then(|| "--force".to_owned()));
+        let options = options.iter().map(|option| (*option).to_owned()).chain(self.options.iter().cloned());
+        let mut action = Action { argv: self.words.iter().cloned().chain(options).collect(), input: None };
         if let Some(edit) = &self.edit {
             action.argv.push(format!("--base={}", edit.base.path().display()));
             action.input = Some(edit.text.clone());
@@ -196,9 +244,40 @@ mod tests {
     use super::*;
     use serde_json::{Value, json};
 
-    fn parse(body: &Value) -> Result<Change, ApiError> {
+    fn parse_for(target: Target<'_>, body: &Value) -> Result<Change, ApiError> {
         let body = &serde_json::from_value(body.clone()).unwrap();
-        Change::parse(body, None, &Visitor { name: "root".into(), acts_as: RunAs::CurrentUser }, |_| false)
+        Change::parse(body, target, &Visitor { name: "root".into(), acts_as: RunAs::CurrentUser }, |_| true)
+    }
+
+    fn parse(body: &Value) -> Result<Change, ApiError> {
+        parse_for(Target { cib: None, is_live: true }, body)
+    }
+
+    #[test]
+    fn a_running_cluster_gets_our_commands_and_a_file_gets_a_tool() {
+        let cib = xml::parse("<cib><status><node_state uname='far'/></status></cib>").unwrap();
+        let line = |is_live, action: &str, resource: &str| {
+            let body = json!({"action": action, "resource": resource, "node": "n1"});
+            parse_for(Target { cib: Some(&cib), is_live }, &body).unwrap().line()
+        };
+        assert_eq!(line(true, "cleanup", "web"), "systole cleanup --node=n1 web");
+        assert_eq!(line(true, "ready", "web"), "systole maintenance off n1");
+        assert_eq!(line(true, "ready-resource", "web"), "systole maintenance off web");
+        assert!(line(true, "ready-resource", "far").starts_with("crm_resource"));
+        for (action, ..) in VERBS {
+            assert!(
+                line(true, action, "web").starts_with("systole ")
+                    && line(false, action, "web").starts_with("crm_")
+            );
+        }
+    }
+
+    #[test]
+    fn a_suggested_command_of_ours_is_previewed_by_its_dry_run() {
+        let of = |line: &str| parse(&json!({"action": "command", "command": line})).unwrap();
+        let Change::Planned(command) = of("systole start disk") else { panic!("it would run on a copy") };
+        assert_eq!(command.dry_run().line(), "systole start disk --dry-run --output-as=json");
+        assert!(matches!(of("crm_ticket --ticket a --grant"), Change::Simulated { .. }));
     }
 
     #[test]

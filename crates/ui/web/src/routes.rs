@@ -101,8 +101,8 @@ pub fn routes() -> Vec<Route> {
         route!(POST "/api/v1/do" "Apply a change as the logged-in user. Requires 'action'. Rejected if \
          'configuration' is given and is not the current version. 'edit' merges the difference between 'base' and 'text' \
          into the configuration; 'replace' overwrites it with 'text'. 'undo' takes a 'revision'; 'relocate' of a clone's instance \
-         takes its node as 'from'. 'restart', 'rolling-restart', \
-         'relocate' and 'drain' return as soon as they have begun; the last two take 'force'. With the preview's 'ticket', \
+         takes its node as 'from'. 'relocate' and 'drain' take 'force'. These, restarts, starts, \
+         stops, clean-ups and maintenance return as soon as they have begun. With the preview's 'ticket', \
          a change runs at most once, and its 'fate' is 'running' until it has ended", &[], Some(of::<bodies::ChangeRequest>),
             of::<bodies::Applied>, true, api::change::apply),
         route!(POST "/api/v1/outcome" "The fate of the change with a preview's 'ticket'. A change that has not been requested \

@@ -5,10 +5,11 @@
 //! move it with a change smaller by one.
 
 use super::View;
-use super::describe::{is_cli_constraint, shell_word};
+use super::command::{Command, Perform};
+use super::describe::is_cli_constraint;
 use super::destinations::{Destinations, final_places};
 use super::suspect;
-use crate::edit::{self, Edited};
+use crate::edit::Edited;
 use crate::replicas::fitness;
 use model::{Role, WallTime};
 use scheduler::{Cluster, NodeId, ResourceId, Schedule, Term, Variant};
@@ -49,9 +50,6 @@ pub struct Change {
     pub amount: Option<i32>,
 }
 
-/// Runs a command on a copy of a CIB and returns the copy, or `None` if the command fails.
-pub type Perform<'a> = dyn FnMut(&str, &Element) -> Option<Element> + 'a;
-
 /// The result of [`smallest_changes`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Search {
@@ -73,8 +71,8 @@ pub struct Search {
 /// An unverified change.
 pub(super) struct Candidate {
     pub text: String,
-    /// Alternative commands that may make the change, simplest first.
-    pub commands: Vec<String>,
+    /// Alternative commands that may make the change, the preferred one first.
+    pub commands: Vec<Command>,
     /// The CIB with the change applied.
     pub cib: Edited,
     /// Whether the daemons execute the command, so that it has no effect on a CIB copy.
@@ -203,17 +201,7 @@ impl Searcher<'_> {
             if state.parked.is_some() {
                 self.try_fixed(&suspect::release(self.goal.cib, &name), node);
             } else if state.standby {
-                let word = shell_word(&name);
-                let candidate = Candidate {
-                    text: format!("take {name} out of standby"),
-                    commands: vec![
-                        format!("crm_standby --node {word} --delete"),
-                        format!("crm_standby --node {word} --lifetime reboot --delete"),
-                    ],
-                    cib: edit::without_node_attribute(self.goal.cib, &name, "standby").into(),
-                    is_done_by_nodes: false,
-                };
-                self.try_fixed(&candidate, node);
+                self.try_fixed(&suspect::end_standby(self.goal.cib, &name), node);
             }
         } else if obstacles.is_empty() {
             for parameter in self.goal.tunables(node) {

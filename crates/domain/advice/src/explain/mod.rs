@@ -9,6 +9,7 @@ mod blocker;
 mod cause;
 mod change;
 mod colocated;
+mod command;
 mod definition;
 mod describe;
 mod destinations;
@@ -27,7 +28,8 @@ use describe::NO_DEVICE;
 pub(crate) use describe::{blockers, is_cli_constraint};
 use model::options::{cluster as option, meta};
 
-pub use change::{Budget, Change, Perform, Search, SearchRequest, smallest_changes};
+pub use change::{Budget, Change, Search, SearchRequest, smallest_changes};
+pub use command::{Command, Forecast, Perform, Trial};
 pub use describe::is_drbd_constraint;
 pub use left_behind::{LeftBehind, left_behind};
 pub(crate) use overview::reason_to_stay_down;

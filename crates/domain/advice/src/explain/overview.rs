@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Summarizes the resources that are stopped, blocked or about to change, each with its cause.
 
-use super::change::{Perform, SearchRequest};
+use super::change::SearchRequest;
 use super::describe::without_quorum;
 use super::{Budget, Place, View, smallest_changes};
 use crate::failure::{self, MissingAgent};
@@ -124,7 +124,6 @@ pub fn overview(
     sight: Sight,
     agents: &Agents,
     runs: usize,
-    perform: &mut Perform<'_>,
 ) -> Overview {
     let view = View { cluster, schedule };
     let nodes = (0..cluster.nodes.len()).map(NodeId::new);
@@ -161,7 +160,7 @@ pub fn overview(
         let budget = Budget { runs: each, nodes: 0 };
         let wish = SearchRequest { cib, now, cluster, schedule, resource, to: None, budget };
         let searches = each > 0 && !matches!(outlook, Outlook::InTransition | Outlook::Unknown);
-        let causes = if searches { smallest_changes(&wish, perform).causes } else { Vec::new() };
+        let causes = if searches { smallest_changes(&wish, &mut |_, _| None).causes } else { Vec::new() };
         let why = causes.into_iter().next().or_else(|| match outlook {
             Outlook::InTransition | Outlook::Unknown | Outlook::Failed => None,
             Outlook::Incomplete => view.reason_for_idle_part(resource),

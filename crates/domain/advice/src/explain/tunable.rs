@@ -3,6 +3,7 @@
 //! removing bans, and clearing failures.
 
 use super::change::{Candidate, Goal, INFINITY};
+use super::command::{self, Command};
 use super::describe::{score, shell_word};
 use super::{configured_name, suspect};
 use crate::edit;
@@ -23,8 +24,8 @@ pub(super) struct Tunable<'a> {
     pub cib: Box<dyn Fn(i32) -> Option<Element> + 'a>,
     /// Describes the change to a value.
     pub text: Box<dyn Fn(i32) -> String + 'a>,
-    /// Builds the command that sets a value.
-    pub command: Box<dyn Fn(i32) -> String + 'a>,
+    /// Builds the commands that may set a value.
+    pub commands: Box<dyn Fn(i32) -> Vec<Command> + 'a>,
 }
 
 /// Limits a node's location constraints that are tried. Each costs some plans, and further ones would only repeat the advice.
@@ -116,9 +117,12 @@ impl<'a> Goal<'a> {
             text: Box::new(move |value| {
                 format!("{word} {text_id} ({kind}) from {} to {}", score(from), score(value))
             }),
-            command: Box::new(move |value| {
+            commands: Box::new(move |value| {
                 let changed = format!("<{tag} id=\"{command_id}\" score=\"{}\"/>", score(value));
-                format!("cibadmin --modify --scope constraints --xml-text {}", shell_word(&changed))
+                vec![Command::Tool(format!(
+                    "cibadmin --modify --scope constraints --xml-text {}",
+                    shell_word(&changed)
+                ))]
             }),
         })
     }
@@ -136,12 +140,8 @@ impl<'a> Goal<'a> {
             text: Box::new(move |value| {
                 format!("set resource-stickiness of {name} from {} to {}", score(from), score(value))
             }),
-            command: Box::new(move |value| {
-                let resource = shell_word(&command_name);
-                format!(
-                    "crm_resource --resource {resource} --meta --set-parameter resource-stickiness --parameter-value {}",
-                    score(value)
-                )
+            commands: Box::new(move |value| {
+                command::set_meta(&command_name, "resource-stickiness", Some(&score(value)))
             }),
         }
     }
@@ -184,9 +184,9 @@ impl<'a> Goal<'a> {
                     score(value)
                 )
             }),
-            command: Box::new(move |value| {
+            commands: Box::new(move |value| {
                 let constraint = shell_word(&told(value).to_string());
-                format!("cibadmin --create --scope constraints --xml-text {constraint}")
+                vec![Command::Tool(format!("cibadmin --create --scope constraints --xml-text {constraint}"))]
             }),
         }
     }

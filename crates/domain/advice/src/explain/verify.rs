@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Verifies candidate changes by running the scheduler on a modified copy of the CIB. A command is suggested only if
-//! running it on a copy has the same effect as the verified change.
+//! running it on a copy, or its dry run there, has the same effect as the verified change.
 
 use super::change::{Candidate, Change, Goal, Searcher};
+use super::command::{Forecast, Trial};
 use super::destinations::{Destination, Destinations, final_places};
 use super::tunable::Tunable;
+use model::status::base_name;
 use scheduler::{NodeId, Options, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -30,28 +32,43 @@ impl Searcher<'_> {
         final_places(&cluster, &schedule)
     }
 
-    /// Returns the first of the candidate's commands that reproduces its constraints and placement.
+    /// Returns the first of the candidate's commands that has its effect.
     fn command(&mut self, candidate: &Candidate, after: &Destinations) -> Option<String> {
-        let before = self.goal.cib;
-        let constraints =
-            |cib: &Element| cib.descend(&["configuration", "constraints"]).map(Element::to_string);
-        let section = |cib: &Element, name: &str| cib.child(name).map(Element::to_string);
-        let intended = candidate.cib.get().and_then(constraints);
-        for command in &candidate.commands {
-            let Some(done) = (self.perform)(command, before) else { continue };
-            let is_same = |name| section(&done, name) == section(before, name);
-            if is_same("configuration") && is_same("status") {
-                // The effect of a command that the daemons execute does not show in a CIB copy.
-                if candidate.is_done_by_nodes {
-                    return Some(command.clone());
-                }
-                continue;
+        let found = candidate.commands.iter().find(|command| match (self.perform)(command, self.goal.cib) {
+            Some(Trial::Changed(done)) => self.is_reproduced(candidate, after, &done),
+            Some(Trial::Planned(forecast)) => {
+                candidate.is_done_by_nodes || self.is_forecast(after, &forecast)
             }
-            if constraints(&done) == intended && self.plan(&done) == *after {
-                return Some(command.clone());
-            }
+            None => false,
+        });
+        found.map(|command| command.line().to_owned())
+    }
+
+    /// Whether the CIB after a command has the candidate's constraints and placement.
+    fn is_reproduced(&self, candidate: &Candidate, after: &Destinations, done: &Element) -> bool {
+        let section = |cib: &Element, path: &[&str]| cib.descend(path).map(Element::to_string);
+        let is_same = |path: &[&str], other| section(done, path) == section(other, path);
+        if is_same(&["configuration"], self.goal.cib) && is_same(&["status"], self.goal.cib) {
+            // The effect of a command that the daemons execute does not show in a CIB copy.
+            return candidate.is_done_by_nodes;
         }
-        None
+        candidate.cib.get().is_some_and(|intended| is_same(&["configuration", "constraints"], intended))
+            && self.plan(done) == *after
+    }
+
+    /// Whether an operation's plan agrees with the candidate's on the resource, and on all that either of them affects.
+    fn is_forecast(&self, after: &Destinations, forecast: &Forecast) -> bool {
+        let mut expected: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+        for (id, destination) in after.iter().filter_map(|(id, it)| Some((id, it.as_ref()?))) {
+            expected.entry(base_name(id)).or_default().insert(destination.node.clone());
+        }
+        let own = self.own_ids();
+        let changed = after.iter().filter(|(id, to)| self.before.get(*id) != Some(to)).map(|(id, _)| id);
+        own.iter()
+            .chain(changed)
+            .chain(&forecast.affected)
+            .map(|id| base_name(id))
+            .all(|id| expected.get(id).into_iter().flatten().eq(forecast.nodes.get(id).into_iter().flatten()))
     }
 
     /// Whether a resource (of a clone: an instance) goes to a node. One that is only stuck there does not.
@@ -178,7 +195,7 @@ impl Searcher<'_> {
         if let Some(after) = after {
             let candidate = Candidate {
                 text: (parameter.text)(yes),
-                commands: vec![(parameter.command)(yes)],
+                commands: (parameter.commands)(yes),
                 cib: (parameter.cib)(yes).into(),
                 is_done_by_nodes: false,
             };

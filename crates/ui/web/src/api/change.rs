@@ -6,7 +6,7 @@ use super::ApiRequest;
 use super::state::{cib, schedulable};
 use crate::app::{App, lock};
 use crate::bodies::{Applied, ChangeRequest, Fate, Inquiry, Preview, Report};
-use crate::change::Change;
+use crate::change::{Change, Target};
 use crate::reply::{ApiError, Reply};
 use crate::tool;
 use crate::view::View;
@@ -46,7 +46,8 @@ pub async fn plan(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError>
     let (given, visitor, at) =
         (unmasked(view, request.object()?).await?, request.visitor()?, request.parameter("at"));
     let snapshot = view.snapshot(at).await?;
-    let change = Change::parse(&given, snapshot.cib.as_ref(), visitor, |line| view.has_offered(line))?;
+    let target = Target { cib: snapshot.cib.as_ref(), is_live: at.is_none() && !view.gate().is_file() };
+    let change = Change::parse(&given, target, visitor, |line| view.has_offered(line))?;
     let (old, is_filtered) = (schedulable(&snapshot)?.clone(), snapshot.schedulable.is_some());
     let command = change.line();
     let (report, notes) = match change {
@@ -97,7 +98,8 @@ pub async fn apply(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError
     }
     let given = unmasked(view, given).await?;
     let snapshot = view.snapshot(None).await?;
-    let change = Change::parse(&given, snapshot.cib.as_ref(), visitor, |line| view.has_offered(line))?;
+    let target = Target { cib: snapshot.cib.as_ref(), is_live: !view.gate().is_file() };
+    let change = Change::parse(&given, target, visitor, |line| view.has_offered(line))?;
     // The daemons refuse a user without access, in their own words.
     if *snapshot.scope() != Scope::Nothing {
         cib(&snapshot)?;

@@ -24,6 +24,7 @@ pub async fn explain(_: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError
     let (resource, node) = (owned("resource"), owned("node"));
     let (snapshot, cib, key) = seen(&request).await?;
     let mut watched = snapshot.watched();
+    watched.is_file = request.view()?.gate().is_file();
     if request.parameter("at").is_some() {
         watched.progress = Default::default();
     }

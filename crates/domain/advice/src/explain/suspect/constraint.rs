@@ -4,6 +4,7 @@
 use super::{Class, Scope, Suspect};
 use crate::edit::{self, Edited};
 use crate::explain::change::Candidate;
+use crate::explain::command::Command;
 use crate::explain::describe::{is_cli_constraint, is_drbd_constraint, origin, score, shell_word};
 use model::status::base_name;
 use scheduler::{Cluster, NodeId};
@@ -40,7 +41,12 @@ pub(in crate::explain) fn removal(cluster: &Cluster, id: &str) -> Candidate {
         }
     }
     commands.push(format!("cibadmin --delete --xpath \"//{name}[@id='{id}']\""));
-    Candidate { text, commands, cib, is_done_by_nodes: false }
+    Candidate {
+        text,
+        commands: commands.into_iter().map(Command::Tool).collect(),
+        cib,
+        is_done_by_nodes: false,
+    }
 }
 
 impl Scope<'_> {
@@ -133,7 +139,7 @@ impl Scope<'_> {
                 false => (
                     text,
                     ["", " --force"]
-                        .map(|force| format!("crm_ticket --ticket {word} {option}{force}"))
+                        .map(|force| Command::Tool(format!("crm_ticket --ticket {word} {option}{force}")))
                         .into(),
                 ),
             };

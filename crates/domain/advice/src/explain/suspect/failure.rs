@@ -4,6 +4,7 @@
 use super::{Class, Scope, Suspect};
 use crate::edit::{self, Edited};
 use crate::explain::change::Candidate;
+use crate::explain::command::Command;
 use crate::explain::describe::times;
 use crate::failure::{self, MissingAgent};
 use model::status::base_name;
@@ -17,12 +18,14 @@ pub(in crate::explain) fn cleanup(cib: &Element, resource: &str, node: &str) -> 
     let (failed, on) = (resource.to_owned(), node.to_owned());
     Candidate {
         text: format!("clear the failures of {resource} on {node}"),
-        // Each command is tried on a copy of the CIB, which only Pacemaker's tools can change.
-        commands: vec![format!(
-            "crm_resource --cleanup --resource {} --node {}",
-            quote(resource),
-            quote(node)
-        )],
+        commands: vec![
+            Command::Operation(failure::cleanup_command(resource, node)),
+            Command::Tool(format!(
+                "crm_resource --cleanup --resource {} --node {}",
+                quote(resource),
+                quote(node)
+            )),
+        ],
         cib: Edited::lazy(cib, move |cib| edit::without_failures(cib, &failed, &on)),
         is_done_by_nodes: true,
     }

@@ -11,6 +11,7 @@ pub(super) use failure::cleanup;
 
 use super::View;
 use super::change::Candidate;
+use super::command::{self, Command};
 use super::describe::shell_word;
 use crate::{blocked, edit};
 use model::options::cluster as option;
@@ -69,9 +70,25 @@ pub(super) struct Scope<'a> {
 pub(super) fn release(cib: &Element, node: &str) -> Candidate {
     Candidate {
         text: format!("release the parked node {node}"),
-        commands: vec![scheduler::release_command(node)],
+        commands: vec![Command::Tool(scheduler::release_command(node))],
         cib: edit::without_parking(cib, node).into(),
         is_done_by_nodes: true,
+    }
+}
+
+/// Proposes ending a node's standby. Only `crm_standby` ends one that lasts until a reboot.
+pub(super) fn end_standby(cib: &Element, node: &str) -> Candidate {
+    let word = shell_word(node);
+    let tools = ["", " --lifetime forever", " --lifetime reboot"]
+        .map(|lifetime| Command::Tool(format!("crm_standby --node {word}{lifetime} --delete")));
+    Candidate {
+        text: format!("take {node} out of standby"),
+        commands: [Command::Operation(format!("systole node undrain {word}"))]
+            .into_iter()
+            .chain(tools)
+            .collect(),
+        cib: edit::without_node_attribute(cib, node, "standby").into(),
+        is_done_by_nodes: false,
     }
 }
 
@@ -99,15 +116,19 @@ impl Scope<'_> {
         let cluster = self.view.cluster;
         let suspect = |why: String, remedy| Suspect { class: Class::Cluster, distance: 0, why, remedy };
         let mut found = Vec::new();
-        for (option, what) in
-            [("maintenance-mode", "nothing is started or stopped"), ("stop-all-resources", "nothing may run")]
-        {
+        for (option, what, own) in [
+            ("maintenance-mode", "nothing is started or stopped", Some(command::end_maintenance(None))),
+            ("stop-all-resources", "nothing may run", None),
+        ] {
             if cluster.options.value(option).and_then(model::parse_bool) != Some(true) {
                 continue;
             }
             let remedy = Candidate {
                 text: format!("remove the cluster option {option}=true"),
-                commands: vec![format!("crm_attribute --name {option} --delete")],
+                commands: own
+                    .into_iter()
+                    .chain([Command::Tool(format!("crm_attribute --name {option} --delete"))])
+                    .collect(),
                 cib: edit::without_option(self.cib, option).into(),
                 is_done_by_nodes: false,
             };
@@ -123,7 +144,7 @@ impl Scope<'_> {
             };
             let off = Candidate {
                 text: format!("set {name}=false (test clusters only)"),
-                commands: vec![format!("crm_attribute --name {name} --update false")],
+                commands: vec![Command::Tool(format!("crm_attribute --name {name} --update false"))],
                 cib: edit::with_option(self.cib, name, "false").into(),
                 is_done_by_nodes: false,
             };
@@ -151,7 +172,7 @@ impl Scope<'_> {
                 (&cluster.resource(id).id, cluster.node(cluster.resource(id).state.lock_node?));
             let remedy = Candidate {
                 text: format!("release the shutdown lock of {name}"),
-                commands: vec![blocked::unlock_command(cluster, id, node)],
+                commands: vec![Command::Tool(blocked::unlock_command(cluster, id, node))],
                 cib: edit::without_failures(self.cib, name, &node.name).into(),
                 is_done_by_nodes: true,
             };
@@ -172,7 +193,7 @@ impl Scope<'_> {
         let node = self.view.cluster.node(id);
         let name = &*node.name;
         let word = shell_word(name);
-        let suspect = |why: String, text: String, commands: Vec<String>, cib: Option<Element>| Suspect {
+        let suspect = |why: String, text: String, commands: Vec<Command>, cib: Option<Element>| Suspect {
             class: Class::Node,
             distance: 0,
             why,
@@ -184,23 +205,19 @@ impl Scope<'_> {
             let why = format!("{name} is parked: {}", series.reason());
             found.push(Suspect { class: Class::Node, distance: 0, why, remedy: release(self.cib, name) });
         } else if state.standby && !state.standby_on_fail && state.watchdog_problem.is_none() {
-            let lifetime =
-                |lifetime: &str| format!("crm_standby --node {word} --lifetime {lifetime} --delete");
-            found.push(suspect(
-                format!("{name} is in standby"),
-                format!("take {name} out of standby"),
-                vec![format!("crm_standby --node {word} --delete"), lifetime("forever"), lifetime("reboot")],
-                edit::without_node_attribute(self.cib, name, "standby"),
-            ));
+            let why = format!("{name} is in standby");
+            found.push(Suspect { class: Class::Node, distance: 0, why, remedy: end_standby(self.cib, name) });
         }
         if state.maintenance {
-            let command = |lifetime: &str| {
-                format!("crm_attribute --node {word} --name maintenance --lifetime {lifetime} --delete")
+            let tool = |lifetime: &str| {
+                Command::Tool(format!(
+                    "crm_attribute --node {word} --name maintenance --lifetime {lifetime} --delete"
+                ))
             };
             found.push(suspect(
                 format!("{name} is in maintenance: nothing is started or stopped there"),
                 format!("take {name} out of maintenance"),
-                vec![command("forever"), command("reboot")],
+                vec![command::end_maintenance(Some(name)), tool("forever"), tool("reboot")],
                 edit::without_node_attribute(self.cib, name, "maintenance"),
             ));
         }

@@ -4,6 +4,7 @@
 use super::{Class, Scope, Suspect};
 use crate::edit::{self, Edited};
 use crate::explain::change::Candidate;
+use crate::explain::command::{self, Command};
 use crate::explain::describe::shell_word;
 use model::options::meta;
 use model::status::base_name;
@@ -58,7 +59,6 @@ impl Scope<'_> {
         });
         let suspect = |id: ResourceId| {
             let name = view.resource_id(id);
-            let word = shell_word(&name);
             Suspect {
                 class: Class::Setting,
                 distance: self.distance(id).unwrap_or(0),
@@ -67,9 +67,7 @@ impl Scope<'_> {
                 ),
                 remedy: Candidate {
                     text: format!("set interleave=true on {name}"),
-                    commands: vec![format!(
-                        "crm_resource --resource {word} --meta --set-parameter interleave --parameter-value true"
-                    )],
+                    commands: command::set_meta(&name, "interleave", Some("true")),
                     cib: edit::with_meta(self.cib, &name, "interleave", Some("true")).into(),
                     is_done_by_nodes: false,
                 },
@@ -98,18 +96,26 @@ impl Scope<'_> {
         if is_inherited && from_parent {
             return None;
         }
-        let word = shell_word(name);
-        let delete = format!("crm_resource --resource {word} --meta --delete-parameter {meta}");
-        let set =
-            format!("crm_resource --resource {word} --meta --set-parameter {meta} --parameter-value {free}");
         let owner = name.to_owned();
         let cib = Edited::lazy(self.cib, move |cib| {
             edit::with_meta(cib, &owner, meta, is_inherited.then_some(free))
         });
-        let (text, commands) = match is_inherited {
-            false => (format!("remove {meta}={value} from {name}"), vec![delete, set]),
-            true => (format!("set {meta}={free} on {name}"), vec![set]),
+        let mut commands = match meta {
+            "target-role" if value.eq_ignore_ascii_case("Stopped") => {
+                vec![Command::Operation(format!("systole start {}", shell_word(name)))]
+            }
+            "maintenance" => vec![command::end_maintenance(Some(name))],
+            _ => Vec::new(),
         };
+        let text = if is_inherited {
+            format!("set {meta}={free} on {name}")
+        } else {
+            commands.extend(command::set_meta(name, meta, None));
+            format!("remove {meta}={value} from {name}")
+        };
+        commands.extend(command::set_meta(name, meta, Some(free)));
+        // Ours come first, also those that set the value.
+        commands.sort_by_key(|command| matches!(command, Command::Tool(_)));
         let why = match meta {
             "target-role" => format!("target-role of {name} is {value}"),
             "is-managed" => format!("{name} is not managed (is-managed={value})"),
@@ -136,7 +142,9 @@ impl Scope<'_> {
                     why: format!("{name} is {value} for all resources (rsc_defaults)"),
                     remedy: Candidate {
                         text: format!("remove {name}={value} from rsc_defaults"),
-                        commands: vec![format!("crm_attribute --type rsc_defaults --name {name} --delete")],
+                        commands: vec![Command::Tool(format!(
+                            "crm_attribute --type rsc_defaults --name {name} --delete"
+                        ))],
                         cib: pair.id().and_then(|id| edit::without(self.cib, id)).into(),
                         is_done_by_nodes: false,
                     },

@@ -16,8 +16,11 @@ use std::process::{Command, Stdio};
 use xml::Element;
 
 /// The programs that are offered.
-const NAMES: [&str; 6] =
-    ["cibadmin", "crm_attribute", "crm_resource", "crm_standby", "crm_ticket", "crm_failcount"];
+const NAMES: [&str; 7] =
+    ["systole", "cibadmin", "crm_attribute", "crm_resource", "crm_standby", "crm_ticket", "crm_failcount"];
+
+/// The commands that act only on a running cluster, and whose effect is the plan of their dry run.
+const OPERATIONS: [&str; 3] = ["systole start ", "systole maintenance ", "systole node "];
 
 /// What came of one fault.
 pub struct Verdict {
@@ -157,10 +160,7 @@ impl Stage {
         for change in changes {
             let Some(command) = change.attr("command") else { continue };
             offered += 1;
-            let after = self.perform(cib, command).map(|cib| {
-                let (cluster, schedule) = planned(&cib);
-                fate(&cluster, &schedule, resource)
-            });
+            let after = self.fate_after(cib, command, resource);
             let is_promotion = change.attr("role") == Some("Promoted");
             let holds = match (after, change.attr("to")) {
                 (None, _) => false,
@@ -176,30 +176,50 @@ impl Stage {
         (offered, wrong)
     }
 
-    /// The CIB after a command, given to a shell as it was printed. What nodes do themselves is done for them.
-    fn perform(&self, cib: &Element, command: &str) -> Option<Element> {
+    /// The fate of a resource after a command, given to a shell as it was printed. What nodes do themselves is done for them.
+    fn fate_after(&self, cib: &Element, command: &str, resource: &str) -> Option<Fate> {
+        let words = Vec::from_iter(command.split(' '));
+        let after = match words[..] {
+            _ if OPERATIONS.iter().any(|start| command.starts_with(start)) => {
+                let (_, report) = self.perform(cib, &format!("{command} --dry-run --output-as=xml"))?;
+                return Some(forecast(&xml::parse(&report).ok()?, resource));
+            }
+            ["systole", "cleanup", failed, "--node", node] => {
+                cleaned_up(&self.perform(cib, &format!("{command} --dry-run"))?.0, failed, node)?
+            }
+            ["crm_resource", "--cleanup", "--resource", failed, "--node", node] => {
+                cleaned_up(&self.perform(cib, command)?.0, failed, node)?
+            }
+            ["systole", ..] => self.perform(cib, &format!("{command} --yes"))?.0,
+            _ => self.perform(cib, command)?.0,
+        };
+        let (cluster, schedule) = planned(&after);
+        Some(fate(&cluster, &schedule, resource))
+    }
+
+    /// The CIB after a command, and the command's output.
+    fn perform(&self, cib: &Element, command: &str) -> Option<(Element, String)> {
         let file = self.folder.join("copy.xml");
         fs::write(&file, cib.to_string()).ok()?;
         let path = std::env::var("PATH").unwrap_or_default();
         let mut shell = Command::new("/bin/sh");
-        shell.args(["-c", command]).env("CIB_file", &file).stdout(Stdio::null()).stderr(Stdio::null());
+        shell.args(["-c", command]).env("CIB_file", &file).stderr(Stdio::null());
         shell.env("PATH", format!("{}:{path}", self.folder.join("names").display()));
-        if !shell.status().ok()?.success() {
-            return None;
-        }
-        let after = xml::parse(&fs::read_to_string(&file).ok()?).ok()?;
-        match command.contains("--cleanup") {
-            true => cleaned_up(&after, command),
-            false => Some(after),
-        }
+        let output = shell.output().ok().filter(|output| output.status.success())?;
+        Some((xml::parse(&fs::read_to_string(&file).ok()?).ok()?, String::from_utf8(output.stdout).ok()?))
     }
 }
 
+/// Where the plan of a dry run leaves a resource. The nodes stand for its instances, and no offer of this kind promises a role.
+fn forecast(report: &Element, resource: &str) -> Fate {
+    let outcomes =
+        report.descendants().filter(|it| it.name() == "resource" && it.id().map(base) == Some(resource));
+    let nodes = outcomes.flat_map(|outcome| outcome.elements_named("to")).filter_map(|to| to.attr("node"));
+    nodes.map(|node| (node.to_owned(), (node.to_owned(), false))).collect()
+}
+
 /// What nodes and their attribute managers make of a clean-up: failures and history are forgotten.
-fn cleaned_up(cib: &Element, command: &str) -> Option<Element> {
-    let after =
-        |option: &str| command.split(&format!("{option} ")).nth(1)?.split(' ').next().map(str::to_owned);
-    let (resource, node) = (after("--resource")?, after("--node")?);
+fn cleaned_up(cib: &Element, resource: &str, node: &str) -> Option<Element> {
     let resource = base(resource.trim_matches('\'')).to_owned();
     let mut cib = cib.clone();
     let states = cib.child_mut("status")?;
