@@ -127,7 +127,7 @@ pub(super) fn proofs(drill: &Drill<'_>, target: &str) -> Vec<Finding> {
             let remedy = Some("see which machine that device switches".to_owned());
             return Finding { remedy, ..Finding::unknown(text) }.about(target).with_risk("no-restart", id);
         }
-        let remedy = Some("test it with 'systole rehearse --for-real NODE'".to_owned());
+        let remedy = Some("test it with 'systole cluster prove NODE'".to_owned());
         let (text, remedy) = match past.fenced.get(&(id.clone(), target.to_owned())) {
             None => (format!("may never have been fenced by {id}: the history has no such event"), remedy),
             Some(_) if is_other_machine => {

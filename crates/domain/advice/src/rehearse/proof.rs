@@ -6,7 +6,7 @@ use fencing_topology::plugs::host_map;
 use model::options::fencing::{PCMK_HOST_LIST, PCMK_HOST_MAP};
 use model::proof::{FenceTest, Pass};
 use model::{fnv, secret};
-use scheduler::{Cluster, Node, NodeId, Parameters, ResourceId};
+use scheduler::{Cluster, Node, NodeId, NodeKind, Parameters, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub fn last_test(node: &Node) -> Option<FenceTest> {
@@ -18,6 +18,16 @@ pub fn current_pass(cluster: &Cluster, plan: &TargetPlan) -> Option<Pass> {
     match last_test(cluster.node(cluster.node_named(&plan.target)?))? {
         FenceTest::Passed(pass) if pass.settings == Some(settings_digest(cluster, plan)) => Some(pass),
         _ => None,
+    }
+}
+
+/// Returns the command that tests a node's fencing for real. `systole cluster` does not reach a remote node.
+pub(crate) fn test_command(cluster: &Cluster, node: &str) -> String {
+    let is_remote = cluster.node_named(node).is_some_and(|id| cluster.node(id).kind != NodeKind::Cluster);
+    let node = shell_quoting::quote(node);
+    match is_remote {
+        true => format!("systole node drain {node} && systole rehearse --for-real {node}"),
+        false => format!("systole cluster prove {node}"),
     }
 }
 

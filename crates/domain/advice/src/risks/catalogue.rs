@@ -122,11 +122,11 @@ catalogue! {
     SharedPlug { status: Some(Kind::SharedPlug), drill: Defeats(Fencing), migration: Note, proof: Presence,
         lint: [Danger, "SL019", "fence-plug-shared",
             "fencing switches off the wrong node, while the lost one may still run its resources",
-            "give each node its own plug or BMC address, and test each with 'systole rehearse --for-real NODE'"] }
+            "give each node its own plug or BMC address, and test each with 'systole cluster prove NODE'"] }
     FenceTestFailed { status: Some(Kind::Unfenceable), drill: Defeats(Fencing), migration: Note, proof: Presence,
         lint: [Danger, "SL189", "fencing-failed-test",
             "if this node is lost, its resources are not recovered, or are recovered while it still runs them",
-            "correct the device, put the node in standby, and repeat 'systole rehearse --for-real NODE'"] }
+            "correct the device, and run 'systole cluster prove NODE'"] }
     FailedStop { status: Some(Kind::Danger), drill: Simulated, migration: Note, proof: Presence,
         lint: [Danger, "SL039", "failed-stop-without-fencing",
             "the resource may still be active on the node, so it is not started elsewhere, regardless of the monitor's on-fail",
@@ -152,7 +152,7 @@ catalogue! {
     WatchdogFailedTest { status: Some(Kind::Unfenceable), drill: Defeats(Watchdog), migration: Note, proof: Presence,
         lint: [Danger, "SL195", "watchdog-failed-test",
             "its watchdog does not count as fencing, so its resources are recovered only if a device works",
-            "correct SBD_WATCHDOG_DEV or SBD_WATCHDOG_TIMEOUT there, and repeat systole rehearse --for-real --watchdog"] }
+            "correct SBD_WATCHDOG_DEV or SBD_WATCHDOG_TIMEOUT there, and run 'systole cluster prove NODE'"] }
     WatchdogUnusable { status: Some(Kind::Unfenceable), drill: Defeats(Watchdog), migration: Note, proof: Presence, lint: [] }
     SbdWithoutWitness { status: Some(Kind::Danger), drill: Defeats(Fencing), migration: Warning, proof: Absence,
         lint: [Danger, "SL196", "sbd-without-witness",

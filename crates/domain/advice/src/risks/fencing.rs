@@ -5,7 +5,8 @@ use super::{Hazard, Risk, Subject, plugs, unfenceable};
 use crate::failure::one_line;
 use crate::lint::Found;
 use crate::lint::facts::{Facts, at, overall};
-use crate::rehearse::{self, proof::last_test};
+use crate::rehearse;
+use crate::rehearse::proof::{last_test, test_command};
 use model::options::cluster as option;
 use model::proof::FenceTest;
 use model::status::base_name;
@@ -51,9 +52,7 @@ fn failed_tests(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
         }
         let title = format!("the fencing of {name} has failed its last test");
         let why = why.map(|why| format!("{}; ", one_line(&why))).unwrap_or_default();
-        let detail = format!(
-            "{why}correct the device, put the node in standby, and run systole rehearse --for-real {name}"
-        );
+        let detail = format!("{why}correct the device, and run {}", test_command(cluster, name));
         // It depends on the devices too, so its subject is not the node.
         let hazard = Risk::FenceTestFailed.at(Subject::Cluster, Found::at_node(name, title));
         found.push(hazard.on([name.clone()]).with_detail(detail));

@@ -6,12 +6,11 @@ use crate::failure::one_line;
 use crate::leases::{has_failed_test, standing};
 use crate::lint::Found;
 use crate::lint::facts::{Facts, at};
+use crate::rehearse::proof::test_command;
 use model::NodeName;
 use model::lease::Standing;
 use model::options::cluster::FENCING_WATCHDOG_TIMEOUT;
 use std::collections::BTreeMap;
-
-const TEST: &str = "systole rehearse --for-real --watchdog";
 
 pub(super) fn find(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
     let cluster = &*facts.cluster;
@@ -27,7 +26,8 @@ pub(super) fn find(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
             let hazard =
                 Risk::WatchdogFailedTest.of_node(name, format!("the watchdog of {name} has failed its test"));
             let detail = format!(
-                "it does not count as fencing; correct SBD_WATCHDOG_DEV there, put the node in standby, and run {TEST} {name}"
+                "it does not count as fencing; correct SBD_WATCHDOG_DEV there, and run {}",
+                test_command(cluster, name)
             );
             let place = Found::at_node(name, format!("the watchdog of {name} has failed its last test"));
             found.push(hazard.with_detail(detail).found_as(place));
@@ -50,16 +50,16 @@ pub(super) fn find(facts: &Facts<'_>, found: &mut Vec<Hazard>) {
 
 /// Returns why a node has no lease, and the remedy.
 fn explain(standing: Standing) -> Option<(Risk, &'static str, String)> {
-    let test = format!("put one node at a time in standby, and reset it with {TEST} NODE");
+    let test = "test it with systole cluster prove NODE, which resets that node";
     let (reason, remedy) = match standing {
         Standing::Held { .. } | Standing::Off | Standing::FailedTest => return None,
         Standing::Unanswered => {
             let remedy = "open UDP port 5404 between the nodes, on each link of Corosync, and give all nodes the same Corosync key";
             return Some((Risk::LeaseBlocked, "other nodes do not answer directly", remedy.to_owned()));
         }
-        Standing::Untested => ("the watchdog is untested", &*test),
+        Standing::Untested => ("the watchdog is untested", test),
         Standing::OtherSetup => {
-            ("the watchdog's test was of another machine, firmware, driver or timeout", &*test)
+            ("the watchdog's test was of another machine, firmware, driver or timeout", test)
         }
         Standing::VirtualMachine => {
             ("a virtual machine's watchdog stands still while it is paused", "fence through the hypervisor")

@@ -47,7 +47,7 @@ pub(super) const RULES: &[Rule] = &[
         name: "fencing-proof-old",
         severity: Severity::Warning,
         consequence: "changes to passwords, cabling or firmware may have broken fencing since the last test",
-        remedy: "put the node in standby and run 'systole rehearse --for-real NODE'",
+        remedy: "run 'systole cluster prove NODE'",
         check: old_proof,
     },
 ];
