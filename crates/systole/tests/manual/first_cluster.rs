@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Tests the recipe of docs/install.md with crmsh. The test's machine lacks a systemd that knows nginx, so that is replaced.
+//! Tests the recipe of docs/cluster.md and docs/pcs.md with crmsh. The test's machine lacks a systemd that knows nginx, so that is replaced.
 
 use crate::manual::desk::Desk;
 use demo::layout::write_executable;

@@ -6,6 +6,7 @@ pub(crate) mod bare;
 mod booth;
 mod cluster;
 mod disaster;
+mod first_cluster;
 mod install;
 pub(crate) mod page;
 mod recipe;
@@ -19,7 +20,9 @@ use crate::tour::testbed::Testbed;
 use anyhow::{Result, anyhow};
 use std::time::Duration;
 
+/// The cell of the first cluster with pcs, and its page.
 const INSTALL: &str = "install";
+const PCS_PAGE: &str = "pcs";
 
 /// The limit of each command and each wait, long enough for emulated machines.
 pub(crate) const STEP_TIMEOUT: Duration = Duration::from_secs(420);
@@ -29,7 +32,10 @@ pub fn run(runner: &Runner) -> Result<Results> {
     let install = Cell::new(INSTALL, |slot| {
         install::test(slot.cluster(|paths| install::boot(paths, stack), |_| Ok(()))?)
     });
-    let guides = [install].into_iter().chain(two_nodes::cells(stack)).chain(disaster::cells(stack));
+    let guides = [install, first_cluster::cell(stack)]
+        .into_iter()
+        .chain(two_nodes::cells(stack))
+        .chain(disaster::cells(stack));
     let guides = guides
         .chain([application::cell(stack), booth::cell(stack), virtual_machines::cell(stack)])
         .chain(cluster::cells(stack))

@@ -36,7 +36,7 @@ const NODES: [&str; 3] = ["node1", "node2", "node3"];
 /// The page's packages that do not depend on Systole's. The storm has the same layer.
 const LAYER: [&str; 4] = ["pcs", "fence-agents", "ipmitool", "nginx"];
 /// Six resets, on a busy host.
-const PROOF_TIMEOUT: Duration = Duration::from_secs(1200);
+pub(super) const PROOF_TIMEOUT: Duration = Duration::from_secs(1200);
 
 type Test = fn(&mut Site) -> Result<String>;
 

@@ -4,7 +4,7 @@
 use super::bare;
 use super::page::{Block, Page};
 use super::site::{self, Site, Step};
-use super::{INSTALL, eventually, install};
+use super::{PCS_PAGE, eventually, install};
 use crate::paths::LabPaths;
 use crate::runner::Cell;
 use crate::stack::Stack;
@@ -52,7 +52,7 @@ pub(super) fn device_blocks() -> Result<[Block; 2]> {
 }
 
 fn installation() -> Result<Block> {
-    Page::blocks(INSTALL, "1. Install").map(|[block]| block)
+    Page::blocks(PCS_PAGE, "1. Install").map(|[block]| block)
 }
 
 fn check() -> Result<Block> {
@@ -60,14 +60,14 @@ fn check() -> Result<Block> {
 }
 
 fn boot(paths: &LabPaths, stack: &Stack) -> Result<Site> {
-    let image = site::image(stack, PAGE, &Page::read(INSTALL)?.packages())?;
+    let image = site::image(stack, PAGE, &Page::read(PCS_PAGE)?.packages())?;
     let testbed = bare::boot(paths, stack, [&image; 3], NODES.len(), install::WATCHDOG_S)?;
     Ok(Site { testbed, paths: paths.clone() })
 }
 
 fn form(site: &mut Site) -> Result<()> {
-    let [form] = Page::blocks(INSTALL, "2. Form the cluster")?;
-    let [apply] = Page::blocks(INSTALL, "3. Configure fencing and a service")?;
+    let [form] = Page::blocks(PCS_PAGE, "2. Form the cluster")?;
+    let [apply] = Page::blocks(PCS_PAGE, "3. Configure fencing and a service")?;
     site.enter(&form)?;
     install::save_recipe(&site.testbed)?;
     site.enter(&apply)?;
@@ -147,7 +147,7 @@ fn rebuild(site: &mut Site) -> Result<()> {
     site.enter(&start)?;
     site.server()?;
     site.expect_since(&before, &NODES, 1)?;
-    Page::blocks::<3>(INSTALL, "4. Prove it")?.iter().try_for_each(|block| site.enter(block))?;
+    Page::blocks::<3>(PCS_PAGE, "4. Prove it")?.iter().try_for_each(|block| site.enter(block))?;
     site.expect_whole(&check()?)?;
     expect_state(site, &state)
 }

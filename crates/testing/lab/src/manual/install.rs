@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The installation page on three machines without cluster packages. A fourth has their BMCs, and is the client.
+//! The first cluster with pcs, on three machines without cluster packages. A fourth has their BMCs, and is the client.
 
 use super::bare::{self, CLIENT};
 use super::page::Page;
-use super::{INSTALL, STEP_TIMEOUT, eventually, until_online};
+use super::{INSTALL, PCS_PAGE, STEP_TIMEOUT, eventually, until_online};
 use crate::paths::LabPaths;
 use crate::power::{HARDWARE_PACKAGE, HARDWARE_SCRIPT};
 use crate::recipes;
@@ -11,14 +11,19 @@ use crate::request::Request;
 use crate::stack::Stack;
 use crate::tour::testbed::Testbed;
 use anyhow::{Result, ensure};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The watchdog timeout that the page sets.
 pub(super) const WATCHDOG_S: u32 = 5;
 
 pub(super) fn boot(paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
+    boot_for(PCS_PAGE, INSTALL, paths, stack)
+}
+
+/// Boots physical servers that can install a page's packages. `kind` names their image.
+pub(super) fn boot_for(page: &str, kind: &str, paths: &LabPaths, stack: &Stack) -> Result<Testbed> {
     let script = format!("apt-get install -qy --no-install-recommends {HARDWARE_PACKAGE}\n{HARDWARE_SCRIPT}");
-    let image = bare::node_image(stack, INSTALL, &Page::read(INSTALL)?.packages(), &script)?;
+    let image = bare::node_image(stack, kind, &Page::read(page)?.packages(), &script)?;
     bare::boot(paths, stack, [&image; 3], 3, WATCHDOG_S)
 }
 
@@ -33,7 +38,7 @@ pub(super) fn save_recipe(testbed: &Testbed) -> Result<()> {
 }
 
 pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
-    for block in Page::read(INSTALL)?.setup {
+    for block in Page::read(PCS_PAGE)?.setup {
         block.run(testbed)?;
         save_recipe(testbed)?;
         // The page leaves the waiting to its reader.
@@ -48,19 +53,7 @@ pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
     testbed.run_all(&[1, 2, 3], |_| own.to_owned())?;
     let drill = testbed.run("node1", "systole drill --skip link --all")?;
     ensure!(drill.matches("with today's settings").count() == 3, "not each node was really fenced: {drill}");
-    for node in testbed.members() {
-        testbed.until_run(node, "cat /run/sbd.lease", |report| report.contains("wait="))?;
-    }
-    let server =
-        |testbed: &Testbed| anyhow::Ok(testbed.run(CLIENT, "curl -sf -m 2 10.99.0.10")?.trim().to_owned());
-
-    let (victim, began) = (server(testbed)?, Instant::now());
-    testbed.run(CLIENT, &format!("systemctl stop bmc@{victim}"))?;
-    testbed.ask(&Request::Crash(victim.clone()))?;
-    let (successor, outage) = (eventually(|| server(testbed))?, began.elapsed());
-    testbed.run(CLIENT, &format!("systemctl start bmc@{victim}"))?;
-    testbed.ask(&Request::Boot(victim.clone()))?;
-    until_online(testbed)?;
+    let Failover { victim, successor, outage } = pull_cord(testbed)?;
 
     let switched = testbed.read_trace()?.switched(CLIENT, &victim);
     testbed.run_within(
@@ -79,6 +72,32 @@ pub(super) fn test(testbed: &mut Testbed) -> Result<String> {
         "the drill finds no obstacle, IPMI fences, tuning works, and a pulled power cord costs {:.1} s",
         outage.as_secs_f64()
     ))
+}
+
+/// Returns the node that answers the client. Each has its name as its web page.
+fn server(testbed: &Testbed) -> Result<String> {
+    Ok(testbed.run(CLIENT, "curl -sf -m 2 10.99.0.10")?.trim().to_owned())
+}
+
+pub(super) struct Failover {
+    victim: String,
+    successor: String,
+    pub outage: Duration,
+}
+
+/// Waits for the leases, cuts the power of the serving node and its BMC until another serves, and waits for its return.
+pub(super) fn pull_cord(testbed: &Testbed) -> Result<Failover> {
+    for node in testbed.members() {
+        testbed.until_run(node, "cat /run/sbd.lease", |report| report.contains("wait="))?;
+    }
+    let (victim, began) = (server(testbed)?, Instant::now());
+    testbed.run(CLIENT, &format!("systemctl stop bmc@{victim}"))?;
+    testbed.ask(&Request::Crash(victim.clone()))?;
+    let (successor, outage) = (eventually(|| server(testbed))?, began.elapsed());
+    testbed.run(CLIENT, &format!("systemctl start bmc@{victim}"))?;
+    testbed.ask(&Request::Boot(victim.clone()))?;
+    until_online(testbed)?;
+    Ok(Failover { victim, successor, outage })
 }
 
 /// Lowers Corosync's timeouts, and raises them as far as SBD allows.

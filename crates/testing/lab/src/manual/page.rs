@@ -108,6 +108,11 @@ impl Block {
         lines.filter_map(|line| line.strip_prefix(INSTALL_COMMAND)).flat_map(str::split_whitespace)
     }
 
+    /// The first line of each command. An indented line continues one.
+    pub fn commands(&self) -> impl Iterator<Item = &str> {
+        self.script.lines().filter(|line| !line.starts_with(' '))
+    }
+
     /// Replaces a text in its commands.
     pub fn replace(&mut self, from: &str, to: &str) {
         self.script = self.script.replace(from, to);
@@ -143,13 +148,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_cluster_takes_ten_commands_besides_its_fencing_tests() {
-        let page = Page::read("install").unwrap();
-        let lines = page
-            .setup
-            .iter()
-            .filter(|block| !block.script.contains("--for-real"))
-            .flat_map(|block| block.script.lines());
-        assert_eq!(lines.filter(|line| !line.ends_with('\\')).count(), 10);
+    fn the_first_cluster_with_pcs_takes_ten_commands_besides_its_fencing_tests() {
+        let page = Page::read("pcs").unwrap();
+        let blocks = page.setup.iter().filter(|block| !block.script.contains("--for-real"));
+        assert_eq!(blocks.flat_map(Block::commands).count(), 10);
     }
 }

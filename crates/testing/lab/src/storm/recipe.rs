@@ -117,10 +117,10 @@ const GUEST: Service = Service {
 };
 
 const FIRST_CLUSTER: &[Part] = &[
-    Part::Section("install", "1. Install"),
-    Part::Section("install", "2. Form the cluster"),
+    Part::Section("pcs", "1. Install"),
+    Part::Section("pcs", "2. Form the cluster"),
     Part::Reader(&[1], "save_site"),
-    Part::Section("install", "3. Configure fencing and a service"),
+    Part::Section("pcs", "3. Configure fencing and a service"),
 ];
 const CREATED: &[Part] = &[
     Part::Section("cluster", "1. Install"),

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::manual::page::Page;
 use crate::manual::site::Site;
-use crate::manual::{INSTALL, eventually, until_online};
+use crate::manual::{PCS_PAGE, eventually, until_online};
 use anyhow::{Context, Result, ensure};
 use std::time::Instant;
 
@@ -136,7 +136,7 @@ pub fn by_pcs(site: &mut Site) -> Result<String> {
     site.testbed.run_all(&[1, 2, 3], |_| "systemctl enable --now pcsd".to_owned())?;
     let (began, mut created) = (Instant::now(), None);
     super::save_site(site, &[])?;
-    for mut block in Page::read(INSTALL)?.without_installation().setup {
+    for mut block in Page::read(PCS_PAGE)?.without_installation().setup {
         // pcs would look for the watchdog's driver.
         block.replace("pcs stonith sbd enable", "pcs stonith sbd enable --no-watchdog-validation");
         let nodes = NODES.into_iter().filter(|node| block.is_for(node));
