@@ -226,7 +226,7 @@ const fn inner(name: &'static str, about: &'static str, main: fn(Vec<OsString>) 
 pub const EVERYDAY: [(&str, &[&str]); 3] = [
     ("Look", &["status", "explain", "logs", "history"]),
     ("Services", &["service", "start", "stop", "restart", "move", "cleanup", "maintenance"]),
-    ("Cluster", &["cluster", "node", "fence", "config", "drill", "notify"]),
+    ("Cluster", &["cluster", "node", "fence", "config", "drill", "notify", "viewer"]),
 ];
 
 /// Finds the program that is installed under a name.

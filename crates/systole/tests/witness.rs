@@ -126,7 +126,7 @@ fn a_witness_is_added_replaced_and_removed() -> Result<()> {
     pair.prints(&add.replace(" add ", " test "), 0, "refuses stale writes")?;
     pair.prints(&add.replace(" add ", " test ").replacen("echo ", "echo 0", 1), 69, "the key is wrong")?;
     pair.prints("systole witness test", 113, "has no witness")?;
-    std::fs::write(pair.0.root().join("shop.invitation"), format!("{add}\r\n"))?;
+    std::fs::write(pair.0.root().join("shop.invitation"), format!("\u{feff}{add}\r\n"))?;
     pair.prints("systole witness add shop.invitation --dry-run --json", 0, "\"result\": \"dry-run\"")?;
     pair.prints("systole witness test - < shop.invitation", 0, "refuses stale writes")?;
     pair.prints("systole witness add missing.invitation", 64, "a file with the invitation")?;

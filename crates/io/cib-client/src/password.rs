@@ -45,8 +45,10 @@ fn read_hidden(prompt: &str, usual: &Termios) -> io::Result<Vec<u8>> {
 /// Reads a short file with a key, or standard input for `-`.
 pub fn read_secret(path: &Path) -> io::Result<String> {
     const BYTES_MAX: u64 = 16 << 10;
+    let mut bytes = Vec::new();
     match path.to_str() {
-        Some("-") => io::read_to_string(stdin().take(BYTES_MAX)),
-        _ => io::read_to_string(std::fs::File::open(path)?.take(BYTES_MAX)),
-    }
+        Some("-") => stdin().take(BYTES_MAX).read_to_end(&mut bytes)?,
+        _ => std::fs::File::open(path)?.take(BYTES_MAX).read_to_end(&mut bytes)?,
+    };
+    model::encoding::to_text(bytes)
 }

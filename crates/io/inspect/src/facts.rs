@@ -109,6 +109,7 @@ impl Host {
             Kind::Network => network::network(name),
             Kind::IdleUnit | Kind::IdleNamesake => boot::unit(units, name, *kind == Kind::IdleNamesake),
             Kind::IdleMount => boot::mount(&self.paths, units, name),
+            Kind::FreeAddress => network::free(name),
             Kind::IdleAddress => boot::address(&self.paths, name),
         }
     }

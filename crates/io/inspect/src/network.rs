@@ -72,6 +72,20 @@ pub(super) fn bindable(address: &str) -> Fact {
     }
 }
 
+pub(super) fn free(address: &str) -> Fact {
+    let Ok(address) = address.parse::<IpAddr>() else { return Fact::default() };
+    let usage =
+        |it: InterfaceAddress| match (ip(it.address) == Some(address), ip(it.broadcast) == Some(address)) {
+            (true, _) => Some(format!("is in use on {}", it.interface_name)),
+            (_, true) => Some(format!("is the broadcast address of {}", it.interface_name)),
+            _ => None,
+        };
+    match getifaddrs() {
+        Ok(mut all) => Fact { problem: all.find_map(usage), ..Fact::default() },
+        Err(error) => Fact::unread(format!("the interfaces could not be listed: {error}")),
+    }
+}
+
 pub(super) fn host(name: &str) -> Fact {
     (name, 0).to_socket_addrs().map_or_else(|_| Fact::problem("does not resolve"), |_| Fact::default())
 }
@@ -138,6 +152,12 @@ pub(super) fn network(address: &str) -> Fact {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_interfaces_own_address_is_not_free() {
+        assert_eq!(free("127.0.0.1").problem.as_deref(), Some("is in use on lo"));
+        assert_eq!(free("127.0.0.77").problem, None);
+    }
 
     #[test]
     fn a_port_is_in_use_for_its_own_address_and_for_all() {

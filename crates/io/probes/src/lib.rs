@@ -41,22 +41,33 @@ pub async fn probe(ipc: &ClientOptions, questions: Vec<Question>) -> Probes {
     }
     // A stalled ring delivers for a moment when it breaks up, so the other questions come last.
     let delivery = timeout(TIMEOUT, await_delivery()).await;
-    let answers = timeout(TIMEOUT, async { Ok((dead_links().await?, quorum_rule().await?)) }).await;
+    let answers = timeout(TIMEOUT, async {
+        let mut map = Map::open().await?;
+        Ok((dead_links().await?, quorum_rule(&mut map).await?, configured_links(&mut map).await?))
+    })
+    .await;
     let is_undelivered = delivery.is_err() || answers.is_err();
-    let (links, quorum) = match answers.map(|answers| delivery.unwrap_or(Ok(())).and(answers)) {
-        Ok(Ok((dead, quorum))) => (
-            Links::Known(dead.into_iter().map(|(number, peer)| DeadLink { number, peer }).collect()),
-            Some(quorum),
-        ),
-        Ok(Err(error)) => (Links::Unknown(one_line(&error.to_string())), None),
-        Err(_) => (Links::Unknown(NO_ANSWER.to_owned()), None),
-    };
-    Probes { links, quorum, is_undelivered, answers: asked.join_all().await.into_iter().collect() }
+    let (links, quorum, configured_links) =
+        match answers.map(|answers| delivery.unwrap_or(Ok(())).and(answers)) {
+            Ok(Ok((dead, quorum, configured))) => (
+                Links::Known(dead.into_iter().map(|(number, peer)| DeadLink { number, peer }).collect()),
+                Some(quorum),
+                configured,
+            ),
+            Ok(Err(error)) => (Links::Unknown(one_line(&error.to_string())), None, Vec::new()),
+            Err(_) => (Links::Unknown(NO_ANSWER.to_owned()), None, Vec::new()),
+        };
+    Probes {
+        links,
+        quorum,
+        is_undelivered,
+        configured_links,
+        answers: asked.join_all().await.into_iter().collect(),
+    }
 }
 
-async fn quorum_rule() -> Result<QuorumRule, cluster::JoinError> {
-    let mut map = Map::open().await?;
-    let Tally { total, absent, quorum, waits_for_all, without_device, .. } = tally(&mut map).await?;
+async fn quorum_rule(map: &mut Map) -> Result<QuorumRule, cluster::JoinError> {
+    let Tally { total, absent, quorum, waits_for_all, without_device, .. } = tally(map).await?;
     // Corosync raises too low a value while more votes are present, and starts with it again.
     let expected = map.get("quorum.expected_votes").await?.and_then(|votes| votes.parse::<u32>().ok());
     let needed = expected.filter(|votes| *votes > 0).map_or(quorum, |votes| quorum.min(votes / 2 + 1));

@@ -27,6 +27,9 @@ fn services_are_stopped_started_and_repaired() {
             a_clean_up_lifts_a_ban,
             maintenance_leaves_a_service_alone,
             a_node_that_is_heard_is_not_off,
+            a_deleted_group_is_stopped_in_its_order,
+            a_node_that_has_left_a_service_behind_is_confirmed_off,
+            a_minority_begins_no_maintenance,
         ],
     );
 }
@@ -70,6 +73,15 @@ fn a_stop_and_a_start_wait_for_their_effect(site: &Site) -> Result<()> {
     site.calls().map(drop)
 }
 
+fn a_deleted_group_is_stopped_in_its_order(site: &Site) -> Result<()> {
+    site.ok("systole move pair n2 && systole config backup > whole.xml")?;
+    site.ok("sed '/<group id=\"pair\"/,/<\\/group>/d' whole.xml > less.xml")?;
+    site.calls()?;
+    site.prints(0, "systole config apply less.xml --yes", "Waiting for pair to stop")?;
+    site.expect_calls("stop b n2, stop a n2")?;
+    site.prints(3, "systole status pair", "there is no service").map(drop)
+}
+
 fn a_clean_up_lifts_a_ban(site: &Site) -> Result<()> {
     site.prints(0, "systole cleanup", "Nothing to do")?;
     site.ok("systole stop web && touch fail.web.start.n1 fail.web.start.n2 fail.web.start.n3")?;
@@ -100,7 +112,9 @@ fn maintenance_leaves_a_service_alone(site: &Site) -> Result<()> {
     let state = |node| site.town.cluster.layout().node(node).join("run/thing.web");
     std::fs::rename(state("n3"), state("n1"))?;
     site.prints(0, "systole cleanup web --refresh", "web runs on n1")?;
+    std::fs::rename(state("n1"), state("n2"))?;
     site.prints(0, "systole maintenance off", "still in maintenance: pair")?;
+    ensure!(site.node_of("web")? == "n2");
     site.ok("systole maintenance off pair && systole status")?;
     site.expect_calls("")
 }
@@ -108,4 +122,18 @@ fn maintenance_leaves_a_service_alone(site: &Site) -> Result<()> {
 fn a_node_that_is_heard_is_not_off(site: &Site) -> Result<()> {
     site.prints(113, "systole node confirm-off n2 --yes", "n2 is not off")?;
     site.prints(64, "systole node off n2", "(available: list, drain, undrain, restart, confirm-off)")
+}
+
+fn a_node_that_has_left_a_service_behind_is_confirmed_off(site: &Site) -> Result<()> {
+    site.ok("systole move web n3 && systole maintenance on web")?;
+    site.town.cluster.stop("n3")?;
+    site.town.cluster.settle(super::TIMEOUT)?;
+    site.prints(0, "systole node confirm-off n3 --yes", "n3 counts as fenced")?;
+    site.prints(0, "systole node confirm-off n3 --yes", "Nothing to do")
+}
+
+fn a_minority_begins_no_maintenance(site: &Site) -> Result<()> {
+    site.town.cluster.stop("n2")?;
+    site.ok("timeout 60 sh -c 'while cibadmin -Q | grep -q have-quorum=.1; do sleep 0.2; done'")?;
+    site.prints(113, "systole maintenance on", "no quorum")
 }

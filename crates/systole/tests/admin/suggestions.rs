@@ -32,6 +32,7 @@ const COMPLETIONS: &[(&str, &str)] = &[
     ("crm_resource --move", "--resource db"),
     ("systole config apply --base db db", "--help"),
     ("systole cluster add-link", "--help"),
+    ("systole cluster address", "--help"),
     ("systole config edit", "--help"),
     ("systole config restore", "saved.xml"),
     ("systole config undo db", "--help"),

@@ -4,7 +4,9 @@
 //! The write fails if the configuration is no longer the one that was planned for. All steps are then repeated, and the
 //! user is asked again if the new plan has an interruption that they have not accepted.
 
+use super::deletion;
 use super::revisions::revision_of;
+use super::service::find;
 use advice::plan::{Effect, Plan};
 use cib_client::filtered::{is_filtered, without_definition_changes};
 use diagnostics::Failure;
@@ -46,7 +48,7 @@ pub(super) struct Proposal<'e> {
     /// Reasons to ask even if no service is interrupted.
     pub doubts: Vec<String>,
     pub notes: Vec<String>,
-    /// A resource that the change deletes. It is stopped while its definition and its orderings still apply.
+    /// The resource whose removal the user has asked for by name. It is stopped first even if that interrupts others.
     pub stopped_first: Option<String>,
 }
 
@@ -68,7 +70,7 @@ pub(super) fn commit(
 ) -> Result<ExitCode, Failure> {
     let mut commit = Commit {
         connection: Connection::new(&change.client),
-        unstopped: change.stopped_first.clone().filter(|_| is_live()),
+        stopped: Vec::new(),
         change: &change,
         options,
         draft: None,
@@ -96,9 +98,9 @@ struct Commit<'c> {
     options: &'c ChangeOptions,
     connection: Connection,
     draft: Option<Draft>,
-    /// The resource that has yet to be stopped.
-    unstopped: Option<String>,
-    /// The risks of the plan for which it was stopped.
+    /// The resources that were stopped for their deletion, as they were before.
+    stopped: Vec<Element>,
+    /// The risks of the plan for which they were stopped.
     stopped_despite: Option<BTreeSet<String>>,
     /// Text shows each new plan at once; the other formats have only the last.
     prediction: Option<Prediction>,
@@ -114,6 +116,8 @@ struct Draft {
     new: Element,
     risks: BTreeSet<String>,
     awaited: Option<Vec<String>>,
+    /// The resources to stop first.
+    doomed: Vec<Element>,
 }
 
 impl Procedure for Commit<'_> {
@@ -121,8 +125,8 @@ impl Procedure for Commit<'_> {
 
     fn plan(&mut self, log: &mut Log<'_, '_>) -> Result<Need, Failure> {
         let (change, current) = (self.change, self.connection.read()?);
-        let (mut new, notes) = (change.edit)(&current, log.out)?;
-        let notes = Vec::from_iter(change.notes.iter().chain(&change.doubts).cloned().chain(notes));
+        let (mut new, notes) = (change.edit)(&deletion::as_before(&current, &self.stopped), log.out)?;
+        let mut notes = Vec::from_iter(change.notes.iter().chain(&change.doubts).cloned().chain(notes));
         log.record(notes.clone());
         if new == current {
             self.prediction = None;
@@ -138,13 +142,23 @@ impl Procedure for Commit<'_> {
         let style = style(log.out, self.options.common.is_to_file());
         let prediction = predict(&view, configuration, Status::Present, is_filtered, style, log.out)?;
         let (risks, awaited) = (risks(&prediction, change, &new), awaited(prediction.plan(), &current, &new));
+        let doomed = match &change.stopped_first {
+            _ if !is_live() || self.stopped_despite.is_some() => Vec::new(),
+            Some(name) => Vec::from_iter(find::resources(&current).find(|it| it.id() == Some(name)).cloned()),
+            None => {
+                let (doomed, note) = deletion::to_stop(prediction.plan(), &current, &new)?;
+                log.record(note.clone());
+                notes.extend(note);
+                doomed
+            }
+        };
         // What is left after the stop is a part of the plan that was shown.
         if !self.stopped_despite.as_ref().is_some_and(|shown| risks.is_subset(shown)) {
             self.prediction = Some(prediction);
             self.show(&notes, log.out)?;
         }
         let need = Need::Change(Vec::from_iter(risks.clone()));
-        self.draft = Some(Draft { current, new, risks, awaited });
+        self.draft = Some(Draft { current, new, risks, awaited, doomed });
         Ok(need)
     }
 
@@ -153,11 +167,11 @@ impl Procedure for Commit<'_> {
     }
 
     fn carry_out(&mut self, log: &mut Log<'_, '_>) -> Result<Option<End>, Failure> {
-        let Some(Draft { current, new, risks, awaited }) = self.draft.take() else { return Ok(None) };
-        if let Some(name) = self.unstopped.take() {
+        let Some(Draft { current, new, risks, awaited, doomed }) = self.draft.take() else { return Ok(None) };
+        if !doomed.is_empty() {
             self.connection.check(&current, &new)?;
-            follow(Operation::Stop { resources: vec![name] }, log)?;
-            self.stopped_despite = Some(risks);
+            follow(deletion::stop(&doomed), log)?;
+            (self.stopped, self.stopped_despite) = (doomed, Some(risks));
             return Ok(None);
         }
         if !self.connection.write(&current, &new, Guard::Configuration)? {
@@ -168,9 +182,13 @@ impl Procedure for Commit<'_> {
         let revision =
             *self.revision.insert(RevisionId { epoch: before.epoch.saturating_add(raise), ..before });
         log.step(format!("Applied as revision {revision}"));
-        match awaited.filter(|_| is_live()) {
+        // Another partition may be in charge, which the wait then says.
+        let lacks_quorum = current.attr("have-quorum").and_then(model::parse_bool) == Some(false);
+        match awaited.or(lacks_quorum.then(Vec::new)).filter(|_| is_live()) {
             Some(_) if self.options.no_wait => Ok(Some(End::Started)),
-            Some(resources) => settle(resources, revision, log).map(Some),
+            Some(resources) => {
+                settle(resources, self.change.undoes.is_none().then_some(revision), log).map(Some)
+            }
             None => Ok(Some(End::Done)),
         }
     }
@@ -210,7 +228,12 @@ fn follow(operation: Operation, log: &mut Log<'_, '_>) -> Result<(), Failure> {
     })
 }
 
-fn settle(resources: Vec<String>, revision: RevisionId, log: &mut Log<'_, '_>) -> Result<End, Failure> {
+/// `revision` is the one that the user could undo.
+fn settle(
+    resources: Vec<String>,
+    revision: Option<RevisionId>,
+    log: &mut Log<'_, '_>,
+) -> Result<End, Failure> {
     let Err(failure) = follow(Operation::Settle { resources }, log) else {
         return End::Done.say(log.out).map(|()| End::Done);
     };
@@ -220,7 +243,11 @@ fn settle(resources: Vec<String>, revision: RevisionId, log: &mut Log<'_, '_>) -
         log.out.warn(format_args!("warning: {reason}"));
         return Ok(End::Unconfirmed);
     }
-    let text = format!("{reason}; the change stays, and 'systole config undo {revision}' takes it back");
+    let undo =
+        revision.map(|id| format!(", and 'systole config undo {id}' takes it back")).unwrap_or_default();
+    let text = format!(
+        "{reason}; the change stays{undo}. After a failure, 'systole cleanup' lets a service try again"
+    );
     Err(Failure { text: Some(text), ..failure })
 }
 

@@ -7,6 +7,7 @@ mod base;
 mod change;
 mod commit;
 pub mod compat_level;
+mod deletion;
 mod document;
 mod editor;
 mod lineage;

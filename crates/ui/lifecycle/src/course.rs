@@ -87,9 +87,10 @@ impl Procedure for Execution<'_> {
 }
 
 fn report(plan: &Plan, done: usize) -> Entry {
+    let afterwards = if done > 0 && done == plan.steps.len() { plan.afterwards.clone() } else { Vec::new() };
     let lists = [
         ("note", &plan.summary),
-        ("note", &plan.afterwards),
+        ("note", &afterwards),
         ("warning", &plan.warnings),
         ("obstacle", &plan.obstacles),
     ];

@@ -97,7 +97,7 @@ impl Credentials {
             return from_environment(kind);
         }
         let line = match &self.key_file {
-            Some(path) => File::open(path).and_then(first_line),
+            Some(path) => cib_client::read_secret(path).and_then(|text| first_line(text.as_bytes())),
             None if io::stdin().is_terminal() => {
                 cib_client::ask_for_password("Key (not shown): ").and_then(|line| first_line(line.as_bytes()))
             }

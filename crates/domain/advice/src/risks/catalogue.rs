@@ -177,6 +177,7 @@ catalogue! {
     NoArbiter { status: Some(Kind::Witness), drill: Defeats(Fencing), migration: Note, proof: Presence, lint: [] }
     SplitQuorum { status: Some(Kind::SplitQuorum), drill: Unrelated, migration: Note, proof: Presence, lint: [] }
     DeadLink { status: Some(Kind::Link), drill: Simulated, migration: Note, proof: Presence, lint: [] }
+    SpareLink { status: Some(Kind::Link), drill: Simulated, migration: Note, proof: Presence, lint: [] }
     /// A drill's own requests to the other nodes then time out.
     Undelivered { status: Some(Kind::Link), drill: Simulated, migration: Warning, proof: Presence, lint: [] }
 

@@ -17,7 +17,7 @@ mod tickets;
 pub use crate::health::Subject;
 pub(crate) use bans::Bans;
 pub use kind::{Kind, Level};
-pub use probes::{DeadLink, Links, Probes, QuorumRule};
+pub use probes::{DeadLink, Links, Probes, QuorumRule, SPARE_LINK};
 pub use sight::Sight;
 
 use crate::health::Health;

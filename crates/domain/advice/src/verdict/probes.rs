@@ -8,6 +8,9 @@ use model::NodeName;
 use scheduler::Cluster;
 use std::collections::BTreeMap;
 
+/// The link that carries the traffic while `systole cluster address` makes another anew. It is the last that Corosync has.
+pub const SPARE_LINK: u8 = 7;
+
 /// The answers of programs outside the cluster manager. The default is that none was asked.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Probes {
@@ -16,6 +19,8 @@ pub struct Probes {
     pub quorum: Option<QuorumRule>,
     /// Corosync runs, but has not delivered a message to all members in time.
     pub is_undelivered: bool,
+    /// The numbers of the configured links.
+    pub configured_links: Vec<u8>,
     pub answers: BTreeMap<Question, Answer>,
 }
 
@@ -87,6 +92,15 @@ fn undelivered() -> Hazard {
     )
 }
 
+/// A cluster that needs all links has that one too.
+fn unfinished_address_change(configured: &[u8]) -> Option<Hazard> {
+    (configured.contains(&SPARE_LINK) && configured.len() <= SPARE_LINK.into()).then(|| {
+        Risk::SpareLink.about(Subject::Cluster, "a change of Corosync's addresses is not finished").with_detail(format!(
+            "its link {SPARE_LINK} is still there; unless that command is running, repeat 'systole cluster address' as before"
+        ))
+    })
+}
+
 /// Returns the concerns that last until these questions are answered.
 pub(super) fn unchecked(questions: impl Iterator<Item = Question>) -> impl Iterator<Item = Concern> {
     questions
@@ -120,6 +134,7 @@ impl Verdict {
             probes.quorum.iter().flat_map(|rule| rule.hazards(shows_names)).filter_map(Concern::of),
         );
         found.extend(probes.is_undelivered.then(undelivered).and_then(Concern::of));
+        found.extend(unfinished_address_change(&probes.configured_links).and_then(Concern::of));
         match &probes.links {
             Links::NotAsked => {}
             Links::Unknown(why) => found.push(

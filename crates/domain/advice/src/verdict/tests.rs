@@ -305,6 +305,18 @@ fn a_ring_that_delivers_nothing_is_no_sound_cluster() {
 }
 
 #[test]
+fn an_interrupted_change_of_addresses_is_reported() {
+    let of = |links: &[u8]| {
+        kinds(
+            &Verdict::default()
+                .with_probes(&Probes { configured_links: links.to_vec(), ..Probes::default() }),
+        )
+    };
+    assert_eq!([of(&[0, 7]), of(&[7])], [[Kind::Link]; 2]);
+    assert_eq!([of(&[0, 1]), of(&[0, 1, 2, 3, 4, 5, 6, 7])], [[]; 2]);
+}
+
+#[test]
 fn a_quorum_of_half_the_votes_needs_wait_for_all() {
     for (total, needed, waits_for_all, is_reported) in [
         (2, 1, true, false),

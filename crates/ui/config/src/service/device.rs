@@ -60,6 +60,8 @@ pub(super) struct Device<'d> {
     pub targets: &'d [Target],
     pub settings: &'d [Setting],
     pub agents: &'d Agents,
+    /// Whether a target may be a node that has yet to join.
+    pub takes_new_nodes: bool,
 }
 
 impl Device<'_> {
@@ -115,11 +117,12 @@ impl Device<'_> {
         known.sort_unstable();
         known.dedup();
         for (index, Target { node, .. }) in self.targets.iter().enumerate() {
-            if !known.iter().any(|name| NodeName::same(name, node)) {
+            if !self.takes_new_nodes && !known.iter().any(|name| NodeName::same(name, node)) {
                 return Err(Failure::new(
                     ExitCode::NOSUCH,
                     names::unknown("node", node, &known, known.join(", ")),
-                ));
+                )
+                .with_detail("For a node that has yet to join, use --force"));
             }
             if self.targets[..index].iter().any(|earlier| earlier.node == *node) {
                 return Err(Failure::usage(format_args!("the node {node} is given twice")));

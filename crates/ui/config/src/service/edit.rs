@@ -2,14 +2,17 @@
 //! Changes the settings of any resource, each in the part that it belongs to.
 
 use super::addition::Address;
-use super::find::{address_parameter, part_mut, primitives, refusal, resources};
+use super::find::{address_of, address_parameter, part_mut, primitives, refusal, resources};
 use super::pairs::{self, META, PARAMETERS};
 use super::setting::Setting;
 use advice::lint::{self, Agents};
 use diagnostics::Failure;
 use model::ExitCode;
+use model::options::meta::CHECK;
 use model::secret::PLACEHOLDER;
 use operations::listed;
+use std::collections::BTreeMap;
+use std::net::IpAddr;
 use xml::Element;
 
 pub(super) fn with_settings(
@@ -35,6 +38,40 @@ pub(super) fn with_address(cib: &Element, name: &str, address: &Address) -> Resu
         [] => Err(refusal(format!("{name} has no address; remove it, and add it with one"))),
         _ => Err(refusal(format!("{name} has several addresses; name one of {}", listed(&owners)))),
     }
+}
+
+/// Lets the checks that name an address of `old` follow its change.
+pub(super) fn with_moved_checks(old: &Element, mut new: Element) -> Element {
+    let host = |primitive: &Element| match address_of(primitive)?.split('/').next()?.parse().ok()? {
+        IpAddr::V4(ip) => Some(ip.to_string()),
+        IpAddr::V6(ip) => Some(format!("[{ip}]")),
+    };
+    let before = BTreeMap::from_iter(resources(old).filter_map(|it| Some((it.id()?, host(it)?))));
+    let moves = resources(&new).filter_map(|it| Some((before.get(it.id()?)?, host(it)?)));
+    let moves = Vec::from_iter(moves.filter(|(from, to)| *from != to));
+    let moved = |resource: &Element| {
+        let check = pairs::get(resource, META, CHECK.name())?;
+        let moved = moves.iter().fold(check.to_owned(), |check, (from, to)| with_host(&check, from, to));
+        (moved != check).then_some((resource.id()?.to_owned(), moved))
+    };
+    for (id, check) in Vec::from_iter(resources(&new).filter_map(moved)) {
+        let section = new.child_or_insert("configuration").child_or_insert("resources");
+        part_mut(section, &id).into_iter().for_each(|it| pairs::set(it, META, CHECK.name(), &check));
+    }
+    new
+}
+
+/// Replaces a host wherever it is no part of a longer one.
+fn with_host(text: &str, from: &str, to: &str) -> String {
+    let continues = |letter: char| letter.is_ascii_alphanumeric() || letter == '.';
+    let (mut new, mut end) = (String::new(), 0);
+    for (at, _) in text.match_indices(from) {
+        if !text[..at].ends_with(continues) && !text[at + from.len()..].starts_with(continues) {
+            new.extend([&text[end..at], to]);
+            end = at + from.len();
+        }
+    }
+    new + &text[end..]
 }
 
 /// The place in the CIB that a setting's name stands for.
@@ -134,5 +171,28 @@ pub(super) fn set_operation(primitive: &mut Element, action: &str, field: &'stat
             "" => _ = operation.remove_attr(field),
             value => operation.set_attr(field, value),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_check_follows_the_address_that_it_names() {
+        let cib = xml::parse(
+            "<cib><configuration><resources><group id='web'><meta_attributes id='m'>\
+             <nvpair id='c' name='check' value='http://10.0.0.5:81/10.0.0.50'/></meta_attributes>\
+             <primitive id='ip' class='ocf' provider='systole' type='address'><instance_attributes id='i'>\
+             <nvpair id='a' name='ip' value='10.0.0.5'/></instance_attributes></primitive></group></resources></configuration></cib>",
+        )
+        .unwrap();
+        let check = |address| {
+            let new = with_address(&cib, "web", &Address::parse(address).unwrap()).unwrap();
+            let new = with_moved_checks(&cib, new);
+            resources(&new).find_map(|it| pairs::get(it, META, "check")).unwrap().to_owned()
+        };
+        assert_eq!(check("10.0.0.6/24"), "http://10.0.0.6:81/10.0.0.50");
+        assert_eq!(check("fd00::6"), "http://[fd00::6]:81/10.0.0.50");
     }
 }

@@ -66,18 +66,31 @@ output::entry_points!(work);
 
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let (targets, now) = (options.node.as_slice(), reports::now());
+    let takes_new_nodes = options.shared.force;
     match (options.subcommand.as_deref(), options.name.as_deref(), options.words.as_slice()) {
         (Some("add"), Some(name), [agent, words @ ..]) if !agent.contains('=') && !targets.is_empty() => {
             let agent = agent.strip_prefix("stonith:").unwrap_or(agent);
             let session = Session::open(Sort::Device, |_| Ok(vec![device::agent_named(agent)]))?;
             let settings = setting::read(words, &session.agents)?;
-            let device = device::Device { name, targets, settings: &settings, agents: &session.agents };
+            let device = device::Device {
+                name,
+                targets,
+                settings: &settings,
+                agents: &session.agents,
+                takes_new_nodes,
+            };
             session.change(|cib| device.added(cib, agent, now), &options.shared, out)
         }
         (Some("set"), Some(name), words) if !words.is_empty() || !targets.is_empty() => {
             let session = Session::for_resource(Sort::Device, name)?;
             let settings = setting::read(words, &session.agents)?;
-            let device = device::Device { name, targets, settings: &settings, agents: &session.agents };
+            let device = device::Device {
+                name,
+                targets,
+                settings: &settings,
+                agents: &session.agents,
+                takes_new_nodes,
+            };
             session.change(|cib| device.changed(cib, now), &options.shared, out)
         }
         (Some("remove"), Some(name), []) if targets.is_empty() => {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Finds services, fence devices and their parts in a CIB.
 
+use super::pairs::{self, PARAMETERS};
 use diagnostics::Failure;
 use model::{ExitCode, known_agents};
 use xml::Element;
@@ -54,7 +55,7 @@ pub(super) fn refusal(text: String) -> Failure {
 }
 
 /// Iterates over all resources, with the members of others.
-pub(super) fn resources(cib: &Element) -> impl Iterator<Item = &Element> {
+pub(crate) fn resources(cib: &Element) -> impl Iterator<Item = &Element> {
     let all = cib.descend(&["configuration", "resources"]).into_iter().flat_map(Element::descendants);
     all.filter(|element| merge::is_resource(element) && element.name() != "template")
 }
@@ -64,7 +65,7 @@ pub(super) fn primitives(resource: &Element) -> impl Iterator<Item = &Element> {
 }
 
 /// Recursion is bounded by the depth that the parser accepts.
-pub(super) fn part_mut<'c>(element: &'c mut Element, id: &str) -> Option<&'c mut Element> {
+pub(crate) fn part_mut<'c>(element: &'c mut Element, id: &str) -> Option<&'c mut Element> {
     if element.id() == Some(id) {
         return Some(element);
     }
@@ -83,4 +84,8 @@ pub(super) fn address_parameter(primitive: &Element) -> Option<&'static str> {
         known_agents::Provides::Address(parameter) => Some(parameter),
         _ => None,
     }
+}
+
+pub(super) fn address_of(primitive: &Element) -> Option<&str> {
+    pairs::get(primitive, PARAMETERS, address_parameter(primitive)?)
 }

@@ -6,7 +6,7 @@ mod addition;
 mod device;
 mod edit;
 pub mod fence;
-mod find;
+pub(crate) mod find;
 mod pairs;
 mod removal;
 mod review;
@@ -160,8 +160,10 @@ fn set(options: &Options, name: &str, out: &mut Output<'_>) -> Result<ExitCode, 
     let session = Session::for_resource(Sort::Service, name)?;
     let settings = settings(options, &session.agents)?;
     let edit = |cib: &Element| {
-        let cib = edit::with_settings(cib, name, &settings, &session.agents)?;
-        options.address.iter().try_fold(cib, |cib, address| edit::with_address(&cib, name, address))
+        let new = edit::with_settings(cib, name, &settings, &session.agents)?;
+        let new =
+            options.address.iter().try_fold(new, |cib, address| edit::with_address(&cib, name, address))?;
+        Ok(edit::with_moved_checks(cib, new))
     };
     session.change(edit, &options.shared, out)
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Checks a change against the agents' meta-data, by lint's rules, and against the nodes, by the drill's inspections.
 
+use super::addition::Address;
 use super::device::WATCHDOG_AGENT;
-use super::find::{address_parameter, resources};
+use super::find::{address_of, resources};
 use super::pairs::{self, PARAMETERS};
 use advice::drill::inspection::{Kind, Thing};
 use advice::lint::{self, AgentName, Agents, agent_label};
@@ -17,7 +18,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 /// The rules that find mistakes in a resource's own settings. In a plan, most of them only warn.
-const RULES: [&str; 9] = ["SL092", "SL093", "SL101", "SL102", "SL103", "SL104", "SL105", "SL210", "SL211"];
+const RULES: [&str; 10] =
+    ["SL082", "SL092", "SL093", "SL101", "SL102", "SL103", "SL104", "SL105", "SL210", "SL211"];
+const OWN_UNITS: [&str; 5] = ["corosync", "pacemaker", "sbd", "systole-sbd", "systole-arbiter"];
 const NODE_TIMEOUT_S: u32 = 20;
 
 #[derive(Default)]
@@ -38,6 +41,10 @@ pub(super) fn review(old: &Element, new: &Element, agents: &Agents) -> Review {
         let before = known.get(&resource.id());
         let needed_before = before.map(|before| needs(before)).unwrap_or_default();
         things.extend(needs(resource).into_iter().filter(|thing| !needed_before.contains(thing)));
+        let address = |it: &Element| address_of(it).map(str::to_owned);
+        let new_address =
+            address(resource).filter(|new| before.and_then(|it| address(it)).as_ref() != Some(new));
+        review.objections.extend(new_address.and_then(|text| Address::parse(&text).err()));
         let added = lint::agent(resource).filter(|_| before.is_none());
         has_device |= added.as_ref().is_some_and(|(class, ..)| class == "stonith");
         review.objections.extend(added.and_then(|agent| absence(&agent, agents)));
@@ -54,6 +61,12 @@ pub(super) fn review(old: &Element, new: &Element, agents: &Agents) -> Review {
 }
 
 fn absence(agent: &AgentName, agents: &Agents) -> Option<String> {
+    if agent.0 == "systemd" && OWN_UNITS.contains(&agent.2.trim_end_matches(".service")) {
+        return Some(format!(
+            "{} is a part of the cluster itself, which would stop it on all nodes but one",
+            agent.2
+        ));
+    }
     let Some(installed) = agents.missing.get(agent) else {
         let (class, _, kind) = agent;
         let has_parameters = matches!(class.as_str(), "ocf" | "stonith") && kind != WATCHDOG_AGENT;
@@ -92,14 +105,13 @@ fn needs(primitive: &Element) -> Vec<Thing> {
     let mut all =
         Vec::from_iter(program.map(|path| Thing { kind: Kind::Program, name: path.display().to_string() }));
     let value = |name: &str| pairs::get(primitive, PARAMETERS, name).map(str::to_owned);
-    if let Some(ip) =
-        address_parameter(primitive).and_then(value).filter(|_| value("network_namespace").is_none())
-    {
+    if let Some(address) = address_of(primitive).filter(|_| value("network_namespace").is_none()) {
+        let ip = address.split('/').next().unwrap_or_default().to_owned();
         all.push(match value("nic") {
             Some(name) => Thing { kind: Kind::Interface, name },
             None => Thing { kind: Kind::Network, name: ip.clone() },
         });
-        all.push(Thing { kind: Kind::IdleAddress, name: ip });
+        all.extend([Kind::IdleAddress, Kind::FreeAddress].map(|kind| Thing { kind, name: ip.clone() }));
     }
     all
 }

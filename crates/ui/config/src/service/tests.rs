@@ -44,7 +44,8 @@ fn with_shop(cib: &Element, address: &str, units: &[&str]) -> Result<Element, di
 
 fn with_device(cib: &Element, name: &str, nodes: &[&str]) -> Element {
     let targets = Vec::from_iter(nodes.iter().map(|node| Target::parse(node).unwrap()));
-    let device = Device { name, targets: &targets, settings: &[], agents: &Agents::default() };
+    let device =
+        Device { name, targets: &targets, settings: &[], agents: &Agents::default(), takes_new_nodes: false };
     valid(device.added(cib, "fence_any", NOW).unwrap())
 }
 
@@ -98,7 +99,13 @@ fn the_watchdog_stays_the_last_level() {
     assert_eq!(with_device(&second, "pdu", &["n1=5", "n2=a b"]), second);
 
     let targets = [Target::parse("n2").unwrap()];
-    let moved = Device { name: "bmc", targets: &targets, settings: &[], agents: &Agents::default() };
+    let moved = Device {
+        name: "bmc",
+        targets: &targets,
+        settings: &[],
+        agents: &Agents::default(),
+        takes_new_nodes: false,
+    };
     let moved = valid(moved.changed(&second, NOW).unwrap());
     assert_eq!(levels(&moved), "n1:2:pdu n1:3:watchdog n2:1:pdu n2:2:bmc n2:3:watchdog");
     assert_eq!(levels(&valid(without_resource(&second, "pdu"))), "n1:1:bmc n1:3:watchdog n2:2:watchdog");

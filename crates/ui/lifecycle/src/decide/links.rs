@@ -8,13 +8,11 @@ use super::facts::{Machine, Survey};
 use super::members::Members;
 use super::newcomers;
 use super::plan::{Goal, Obstacles, Plan, Step};
-use super::spec::{LINKS_MAX, Spec};
+use super::spec::Spec;
+use advice::verdict::SPARE_LINK as SPARE;
 use corosync_conf::Conf;
 use model::NodeName;
 use std::collections::BTreeMap;
-
-/// The last link, so that a run recognizes what an interrupted one has left.
-const SPARE: u8 = LINKS_MAX - 1;
 
 /// An address for each node's ID.
 type Link = BTreeMap<u32, String>;

@@ -171,6 +171,8 @@ pub enum Goal {
     Joined(Vec<u32>),
     /// No resource is active but fence devices.
     NothingRuns,
+    /// These nodes are still online after the stop of the services.
+    Unharmed(Vec<NodeName>),
     /// Each node that is online is in standby.
     AllInStandby,
     /// No node has the standby of a stop.
@@ -207,6 +209,7 @@ impl Goal {
                 view.is_some_and(|view| view.is_quorate && ids.iter().all(|id| view.has_joined(*id)))
             }
             Goal::NothingRuns => view.is_some_and(|view| view.active.is_empty()),
+            Goal::Unharmed(nodes) => view.is_some_and(|view| nodes.iter().all(|node| view.is_online(node))),
             Goal::AllInStandby => view.is_some_and(|view| {
                 view.nodes.values().all(|it| it.is_standby || it.presence != Presence::Online)
             }),
@@ -219,7 +222,11 @@ impl Goal {
 
     /// The code with which the command ends if it is not reached.
     pub fn exit_code(&self) -> ExitCode {
-        if matches!(self, Goal::NothingRuns | Goal::Serving) { ExitCode::ERROR } else { ExitCode::TIMEOUT }
+        if matches!(self, Goal::NothingRuns | Goal::Unharmed(_) | Goal::Serving) {
+            ExitCode::ERROR
+        } else {
+            ExitCode::TIMEOUT
+        }
     }
 
     /// Says what is wrong if it is not reached.
@@ -235,6 +242,10 @@ impl Goal {
             Goal::NothingRuns => format!(
                 "these resources have not stopped: {}; see systole status. All others stay stopped until you run: systole cluster start",
                 view.map(|view| view.active.join(", ")).unwrap_or_default()
+            ),
+            Goal::Unharmed(nodes) => format!(
+                "the cluster has lost {} while its services stopped, as by the fencing after a failed stop; see systole history",
+                NodeName::list(nodes.iter().filter(|node| !view.is_some_and(|view| view.is_online(node))))
             ),
             Goal::AllInStandby | Goal::NoStopStandby => {
                 "the cluster has not recorded the change of standby; see journalctl -u pacemaker".to_owned()

@@ -88,7 +88,7 @@ pub fn plan(wish: &Wish, survey: &Survey) -> Result<Plan, Obstacles> {
     }
     if let Some(ids) = view.references.get(name).filter(|ids| !ids.is_empty()) {
         plan.afterwards
-            .push(format!("These parts of the configuration still name {name}: {}. Take it out of them with: crm configure edit", ids.join(", ")));
+            .push(format!("These parts of the configuration still name {name}: {}. Take it out of them with systole fence set, or systole config edit", ids.join(", ")));
     }
     Ok(plan)
 }

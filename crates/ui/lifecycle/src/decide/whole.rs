@@ -68,8 +68,12 @@ fn check_stop(roster: &Roster<'_>, plan: &mut Plan) {
 
 fn stop_services(asked: &NodeName, view: &View) -> Step {
     let (step, asked) = (Step::new("stop all services where they run"), [asked]);
-    let stopped =
-        |step: Step| step.ask(asked, Request::Settle).then(asked, Action::Demand(Goal::NothingRuns));
+    let online = view.nodes.iter().filter(|(_, node)| node.presence == Presence::Online);
+    let unharmed = Goal::Unharmed(online.map(|(name, _)| name.clone()).collect());
+    let stopped = |step: Step| {
+        let step = step.ask(asked, Request::Settle).then(asked, Action::Demand(Goal::NothingRuns));
+        step.then(asked, Action::Demand(unharmed))
+    };
     let available =
         view.nodes.iter().filter(|(_, node)| node.presence == Presence::Online && !node.is_standby);
     let available = Vec::from_iter(available.map(|(name, _)| name.clone()));
@@ -116,7 +120,7 @@ pub fn start(survey: &Survey) -> Result<Plan, Obstacles> {
             Step::new("wait for the services").ask(asked, Request::Unpause).ask(asked, Request::Settle);
         plan.add(step.then(asked, Action::Demand(Goal::Serving)));
     }
-    plan.afterwards.push(format!("The cluster and its services run on {}.", NodeName::list(&names)));
+    plan.afterwards.push(format!("The cluster runs on {}.", NodeName::list(&names)));
     Ok(plan)
 }
 

@@ -14,8 +14,10 @@ use std::time::Duration;
 /// The time for the DC to record the confirmation, which may first have to be elected.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-fn is_unclean(snapshot: &Snapshot, node: &str) -> bool {
+/// A node that has left cleanly may still run what was in maintenance.
+fn may_run_services(snapshot: &Snapshot, node: &str) -> bool {
     snapshot.cluster.node_named(node).is_some_and(|id| snapshot.cluster.node(id).state.unclean)
+        || !residents(snapshot, node).is_empty()
 }
 
 fn residents(snapshot: &Snapshot, node: &str) -> BTreeSet<String> {
@@ -37,7 +39,7 @@ pub(super) fn risk(snapshot: &Snapshot, node: &str) -> Result<Option<String>, Fa
         roots => listed(roots),
     };
     let risk = format!("unless {node} is switched off, {services} can run twice and destroy shared data");
-    Ok(is_unclean(snapshot, &node).then_some(risk))
+    Ok(may_run_services(snapshot, &node).then_some(risk))
 }
 
 pub(super) fn run(runner: &mut Runner<'_>, node: &str) -> Result<(), Failure> {
@@ -49,10 +51,11 @@ pub(super) fn run(runner: &mut Runner<'_>, node: &str) -> Result<(), Failure> {
     runner.check_cancelled()?;
     runner.environment.confirm_off(&node)?;
     runner.report(Event::Begun);
-    let recorded = wait::poll(runner, PATIENCE, |_, now| Ok(Seen::reached_if(!is_unclean(now, &node))))?;
+    let recorded =
+        wait::poll(runner, PATIENCE, |_, now| Ok(Seen::reached_if(!may_run_services(now, &node))))?;
     let recorded = recorded.map_err(|_| {
         let text = format_args!(
-            "the fencer has the confirmation, but {node} is still unclean; see 'systole status'"
+            "the fencer has the confirmation, but {node} does not count as off yet; see 'systole status'"
         );
         Failure::new(ExitCode::TIMEOUT, text)
     })?;

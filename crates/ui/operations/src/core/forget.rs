@@ -6,6 +6,7 @@ use super::runner::Runner;
 use super::snapshot::{Selection, Snapshot};
 use super::stage::Stage;
 use super::vigil::is_member;
+use super::wait::{self, Seen};
 use super::{listed, refusal, settle};
 use advice::health;
 use diagnostics::Failure;
@@ -15,7 +16,11 @@ use model::status::base_name;
 use scheduler::{Node, NodeKind};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use std::time::Duration;
 use xml::Element;
+
+/// The time without progress after which [`find_again`] gives up.
+const PROBE_PATIENCE: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CleanUp {
@@ -163,4 +168,54 @@ pub(super) fn run(runner: &mut Runner<'_>, request: &CleanUp) -> Result<(), Fail
         runner.note(format!("warning: {problem}; 'systole explain {root}' shows why"));
     }
     Ok(())
+}
+
+/// Has the cluster find out where these top-level resources run, after a time in which a person may have moved them.
+///
+/// A probe replaces the record of the parameters with which a resource was started, and so would hide an edit. So a node that runs one is
+/// only asked if another is found to run it too. Failures stay.
+pub(super) fn find_again(runner: &mut Runner<'_>, roots: &BTreeSet<String>) -> Result<(), Failure> {
+    let places =
+        |it: &Snapshot| BTreeSet::from_iter(it.active().into_iter().map(|it| (it.node, it.primitive)));
+    let before = runner.snapshot()?;
+    let (known, cluster) = (places(&before), &before.cluster);
+    let failed = BTreeSet::from_iter(cluster.failed.iter().map(|it| (&*it.node, base_name(&it.resource))));
+    let mut histories = Traces::find(&before, &CleanUp { is_refresh: true, ..CleanUp::default() })?.histories;
+    histories.retain(|(node, history)| {
+        let id = history.id().unwrap_or_default();
+        history.attr("class") != Some("stonith")
+            && before.root_named(id).is_some_and(|root| roots.contains(root))
+            && !failed.contains(&(node.as_str(), base_name(id)))
+    });
+    let primitive = |history: &Element| base_name(history.id().unwrap_or_default()).to_owned();
+    let (mut active, idle): (Vec<_>, Vec<_>) = histories
+        .into_iter()
+        .partition(|(node, history)| known.contains(&(node.clone(), primitive(history))));
+    let found = &places(&probe(runner, &before, idle)?) - &known;
+    let moved = BTreeSet::from_iter(found.into_iter().map(|(_, primitive)| primitive));
+    active.retain(|(_, history)| moved.contains(&primitive(history)));
+    probe(runner, &before, active).map(drop)
+}
+
+/// Returns the state once these histories are made anew.
+fn probe(
+    runner: &mut Runner<'_>,
+    before: &Snapshot,
+    histories: Vec<(String, Element)>,
+) -> Result<Snapshot, Failure> {
+    for (node, history) in &histories {
+        runner.check_cancelled()?;
+        runner.environment.forget_history(&before.cluster, node, history)?;
+    }
+    let (traces, mut fewest) = (Traces { counts: Vec::new(), histories, absent: Vec::new() }, usize::MAX);
+    let roots = traces.roots(before);
+    let probed = wait::poll(runner, PROBE_PATIENCE, |_, now| {
+        let open = traces.left(now).len() + roots.intersection(&now.work().unknown).count();
+        Ok(match std::mem::replace(&mut fewest, open) {
+            _ if open == 0 => Seen::Reached,
+            last if open < last => Seen::Progress,
+            _ => Seen::Nothing,
+        })
+    })?;
+    probed.map_err(|_| Failure::new(model::ExitCode::TIMEOUT, "a probe does not end"))
 }

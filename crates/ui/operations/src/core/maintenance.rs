@@ -4,7 +4,7 @@
 use super::runner::Runner;
 use super::snapshot::{Selection, Snapshot};
 use super::stage::Stage;
-use super::{listed, marks, pairs, refusal, settle, standby};
+use super::{forget, listed, marks, pairs, refusal, settle, standby};
 use diagnostics::Failure;
 use model::options::{cluster, meta};
 use scheduler::Resource;
@@ -50,6 +50,8 @@ impl Maintenance {
             }
             Some(name) => Scope::Resource(snapshot.select(name)?),
         };
+        // The partition that runs the services would not get the setting.
+        settle::check_quorum(snapshot)?;
         Ok(Maintenance { scope, is_on })
     }
 
@@ -117,8 +119,17 @@ impl Maintenance {
 }
 
 pub(super) fn run(runner: &mut Runner<'_>, name: Option<&str>, is_on: bool) -> Result<(), Failure> {
-    let before = runner.snapshot()?;
+    let mut before = runner.snapshot()?;
     let maintenance = Maintenance::new(&before, name, is_on)?;
+    if !is_on && !maintenance.is_set(&before) {
+        // A user without the right to a clean-up, or a node that does not answer, must not keep the cluster from its work.
+        if let Err(failure) = forget::find_again(runner, &maintenance.roots(&before)) {
+            runner.check_cancelled()?;
+            let why = failure.text.unwrap_or_else(|| failure.code.to_string());
+            runner.note(format!("warning: a service that was moved by hand may not be found: {why}"));
+        }
+        before = runner.snapshot()?;
+    }
     let Some(stage) = maintenance.stage(&before) else { return Ok(()) };
     let changed = settle::change(runner, &before, &stage, |cib| maintenance.edit(cib))?;
     runner.watch(&before, maintenance.roots(&before));
@@ -130,10 +141,7 @@ pub(super) fn run(runner: &mut Runner<'_>, name: Option<&str>, is_on: bool) -> R
         |name| format!("systole maintenance off {name}"),
     );
     runner.note(match is_on {
-        true => format!(
-            "Maintenance of {scope} has begun; '{end}' ends it. If you start or move a service \
-             by hand, first run 'systole cleanup --refresh RESOURCE'"
-        ),
+        true => format!("Maintenance of {scope} has begun; '{end}' ends it"),
         false => format!("Maintenance of {scope} has ended"),
     });
     Ok(())

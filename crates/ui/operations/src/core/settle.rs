@@ -97,8 +97,11 @@ pub(super) fn confirm(
 pub(super) fn run(runner: &mut Runner<'_>, resources: &[String]) -> Result<(), Failure> {
     let before = runner.snapshot()?;
     check_quorum(&before)?;
-    let roots =
-        BTreeSet::from_iter(resources.iter().filter_map(|it| before.root_named(it)).map(str::to_owned));
+    let cluster = &before.cluster;
+    let is_managed =
+        |root: &&str| cluster.resource_named(root).is_some_and(|id| cluster.resource(id).state.managed);
+    let roots = resources.iter().filter_map(|it| before.root_named(it)).filter(is_managed);
+    let roots = BTreeSet::from_iter(roots.map(str::to_owned));
     runner.watch(&before, &roots | &before.work().busy);
     runner.report(Event::Begun);
     let reached = until(runner, "settle", [&before; 2], |now| {

@@ -90,7 +90,13 @@ impl Switch {
         stage.named = self.subjects.iter().flat_map(|subject| subject.primitives.clone()).collect();
         let after = stage.settled();
         stage.refusal = self.subjects.iter().find_map(|subject| self.obstacle(&after, subject)).map(refusal);
-        if self.direction == Direction::Start {
+        if self.direction == Direction::Stop {
+            let devices =
+                snapshot.active().into_iter().filter(|it| it.is_fence_device).map(|it| it.primitive);
+            let devices = BTreeSet::from_iter(devices.filter(|it| stage.named.contains(it)));
+            let risk = format!("no node can be fenced with {} while it is stopped", listed(&devices));
+            stage.risks.extend((!devices.is_empty()).then_some(risk));
+        } else {
             let running = after.running();
             let is_left =
                 |it: &&Selection| !running.iter().any(|place| it.primitives.contains(&place.primitive));
@@ -130,13 +136,27 @@ pub(super) fn run(runner: &mut Runner<'_>, direction: Direction, names: &[String
     let switch = Switch::new(&before, direction, names)?;
     let Some(stage) = switch.stage(&before) else { return Ok(()) };
     let changed = settle::change(runner, &before, &stage, |cib| switch.edit(cib))?;
-    if direction == Direction::Start {
-        let reached = settle::until(runner, "start", [&before, &changed], |now| switch.unmet(now))?;
-        return settle::confirm(runner, &before, &reached, &switch.roots());
+    let names = switch.subjects.iter().map(|it| it.id.as_str()).collect::<Vec<_>>().join(" ");
+    let back = match direction {
+        Direction::Start => format!("The change stays, and 'systole stop {names}' takes it back"),
+        Direction::Stop => format!("The change stays, and 'systole start {names}' takes it back"),
+    };
+    follow(runner, &switch, &stage, [&before, &changed]).map_err(|failure| failure.with_detail(back))
+}
+
+fn follow(
+    runner: &mut Runner<'_>,
+    switch: &Switch,
+    stage: &Stage,
+    [before, changed]: [&Snapshot; 2],
+) -> Result<(), Failure> {
+    if switch.direction == Direction::Start {
+        let reached = settle::until(runner, "start", [before, changed], |now| switch.unmet(now))?;
+        return settle::confirm(runner, before, &reached, &switch.roots());
     }
     // The dependents that only restart, or move, have to be back too.
-    let dependents = stage.expectation(&before, &stage.settled());
-    settle::until(runner, "stop", [&before, &changed], |now| match switch.unmet(now) {
+    let dependents = stage.expectation(before, &stage.settled());
+    settle::until(runner, "stop", [before, changed], |now| match switch.unmet(now) {
         names if names.is_empty() => BTreeSet::from_iter(dependents.unmet(now)),
         names => names,
     })?;

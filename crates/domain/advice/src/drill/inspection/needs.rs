@@ -82,6 +82,8 @@ kinds! {
     IdleMount, "idle-mount", "";
     /// An address that the node's own network settings lack.
     IdleAddress, "idle-address", "the address ";
+    /// An address that a new resource could take, and so remove from the node again.
+    FreeAddress, "free-address", "the address ";
 }
 
 impl Kind {

@@ -4,6 +4,7 @@
 use crate::lint::facts::{Facts, agent, at, name};
 use crate::lint::{Found, Rule, Severity};
 use model::known_agents;
+use model::unit::is_unit_class;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -12,7 +13,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL082",
         name: "one-thing-twice",
         severity: Severity::Warning,
-        consequence: "both resources control the same address or mount, so they stop each other or activate it on two nodes",
+        consequence: "both resources control the same address, mount or unit, so they stop each other or activate it on two nodes",
         remedy: "keep one of the resources, and colocate the dependent resources with it",
         check: twice,
     },
@@ -39,7 +40,13 @@ pub(crate) fn known(facts: &Facts<'_>, primitive: &Element) -> &'static known_ag
 
 fn twice(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let mut seen: BTreeMap<(&[&str], Vec<&str>), &Element> = BTreeMap::new();
+    let mut units = BTreeMap::new();
     for primitive in facts.primitives() {
+        if let Some((_, _, unit)) = facts.agent_of(primitive).filter(|(class, ..)| is_unit_class(class)) {
+            let other = units.insert(unit.trim_end_matches(".service").to_owned(), primitive);
+            let text = |other| format!("{} and {} both have the unit {unit}", name(other), name(primitive));
+            found.extend(other.map(|other| at(primitive, text(other))));
+        }
         let Some(parameters) = identifying_parameters(facts, primitive) else { continue };
         let value = |parameter: &&str| facts.parameter(primitive, parameter);
         if parameters.first().and_then(value).is_none() {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `add` and `replace`: both nodes move to a new record, or else back to where they were.
 
-use super::{Change, Node, Ring, Standing, delete_record, patience, read, refusal, set_options, wait};
+use super::{
+    Change, Node, Ring, Standing, delete_record, patience, read, refusal, set_options, shown_url, wait,
+};
 use crate::core::Preview;
 use crate::core::runner::Runner;
 use diagnostics::Failure;
@@ -55,7 +57,11 @@ pub(super) fn switch(
     }
     runner.check_cancelled()?;
     set_options(runner, Some(new))?;
-    let Err(last) = until_adopted(runner, &ring, new)? else {
+    let left =
+        old.map(|old| format!(", and the record {} is not deleted", shown_url(old))).unwrap_or_default();
+    let interrupted =
+        |failure: Failure| failure.with_detail(format!("The change of the options is not taken back{left}"));
+    let Err(last) = until_adopted(runner, &ring, new).map_err(interrupted)? else {
         old.into_iter().for_each(|old| delete_record(runner, old));
         return Ok(());
     };
