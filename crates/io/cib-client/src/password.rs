@@ -50,5 +50,5 @@ pub fn read_secret(path: &Path) -> io::Result<String> {
         Some("-") => stdin().take(BYTES_MAX).read_to_end(&mut bytes)?,
         _ => std::fs::File::open(path)?.take(BYTES_MAX).read_to_end(&mut bytes)?,
     };
-    model::encoding::to_text(bytes)
+    Ok(model::encoding::to_text(bytes)?.trim_start_matches('\u{feff}').to_owned())
 }

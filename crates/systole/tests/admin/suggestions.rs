@@ -47,6 +47,7 @@ const COMPLETIONS: &[(&str, &str)] = &[
     ("systole local-hub", "--help"),
     ("systole plan", "live saved.xml"),
     ("systole postgresql restore", "--help"),
+    ("systole stop", "db"),
     ("systole viewer add", "--help"),
 ];
 

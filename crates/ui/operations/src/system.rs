@@ -158,12 +158,14 @@ impl Environment for System<'_> {
 
     fn witness(&mut self) -> Result<&mut (dyn WitnessAccess + '_), Failure> {
         check_local()?;
-        Ok(self.equipment.witness.as_deref_mut().ok_or(Failure::bare(ExitCode::SOFTWARE))?)
+        let Some(access) = &mut self.equipment.witness else { return Err(Failure::bare(ExitCode::SOFTWARE)) };
+        Ok(&mut **access)
     }
 
     fn fencer(&mut self) -> Result<&mut (dyn FencerAccess + '_), Failure> {
         check_local()?;
-        Ok(self.equipment.fencer.as_deref_mut().ok_or(Failure::bare(ExitCode::SOFTWARE))?)
+        let Some(access) = &mut self.equipment.fencer else { return Err(Failure::bare(ExitCode::SOFTWARE)) };
+        Ok(&mut **access)
     }
 
     fn local_node(&self) -> Option<String> {

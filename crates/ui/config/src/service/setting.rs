@@ -87,7 +87,10 @@ fn from_file(path: &str) -> io::Result<String> {
     let mut bytes = Vec::new();
     // Room for a byte order mark, a line's end and the letter that shows an excess, all in UTF-16.
     File::open(path)?.take(2 * (VALUE_BYTES_MAX as u64 + 4)).read_to_end(&mut bytes)?;
-    Ok(model::encoding::to_text(bytes)?.trim_end_matches(['\n', '\r']).to_owned())
+    Ok(model::encoding::to_text(bytes)?
+        .trim_start_matches('\u{feff}')
+        .trim_end_matches(['\n', '\r'])
+        .to_owned())
 }
 
 fn is_confidential(name: &str, value: &str, agents: &Agents) -> bool {
