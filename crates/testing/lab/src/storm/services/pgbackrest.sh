@@ -6,7 +6,7 @@ settings=/etc/postgresql/15/main/postgresql.conf
 hosts='127.0.0.1 port=5000'
 
 prepare_image() {
-    as_postgres "$bin"/pg_resetwal --wal-segsize=1 $pgdata
+    as_postgres "$bin"/pg_resetwal --wal-segsize=1 "$pgdata"
     echo 'shared_buffers = 16MB' > /etc/postgresql/15/main/conf.d/lab.conf
 }
 
