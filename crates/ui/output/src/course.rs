@@ -43,7 +43,7 @@ pub enum Need {
 pub enum End {
     Unchanged,
     DryRun,
-    /// It goes on without the command.
+    /// The change goes on without the command.
     Started,
     /// The change is made, and this node cannot tell what has come of it.
     Unconfirmed,
