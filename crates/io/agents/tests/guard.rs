@@ -162,9 +162,9 @@ async fn a_second_copy_is_reported_and_stopped_only_on_request() {
     for name in ["good", "plain"] {
         assert_eq!(lab.unit(name, END_COPY_ACTION).await.rc, OcfCode::UNKNOWN_ERROR);
     }
-    assert_eq!(lab.systemd.asked().replace("reload", "").trim(), "");
+    assert_eq!(lab.systemd.jobs(), "");
     assert_eq!(lab.unit("many@1", END_COPY_ACTION).await, ok());
-    assert_eq!(lab.systemd.asked(), "stop:many@1.service");
+    assert_eq!(lab.systemd.jobs(), "stop:many@1.service");
     reports.wait_for(|units| units == "umbrella").await.unwrap();
     lab.guard(&[]).await;
     reports.wait_for(String::is_empty).await.unwrap();
@@ -181,7 +181,7 @@ async fn a_copy_is_not_stopped_if_that_would_stop_a_resource() {
     assert_eq!(lab.unit("many@1", "stop").await, ok());
     assert!(!lab.systemd.asked().contains("stop:umbrella.service"));
     lab.unit("umbrella", END_COPY_ACTION).await;
-    assert_eq!(lab.systemd.asked(), "stop:umbrella.service");
+    assert_eq!(lab.systemd.jobs(), "stop:umbrella.service");
 }
 
 #[tokio::test]
@@ -233,7 +233,7 @@ async fn the_stop_of_a_timer_covers_its_job() {
     }
     lab.systemd.asked();
     assert_eq!(lab.unit("good.timer", "stop").await, ok());
-    assert_eq!(lab.systemd.asked(), "reload stop:good.timer stop:good.service");
+    assert_eq!(lab.systemd.jobs(), "stop:good.timer stop:good.service");
     lab.set_state("stubborn.timer", "inactive").await;
     let probe = lab.unit("stubborn.timer", "monitor").await;
     let reason = "systemd unit stubborn.timer has stopped, but stubborn.service still runs";
@@ -268,7 +268,7 @@ async fn a_triggered_service_that_is_a_resource_is_left_to_the_cluster() {
     assert_eq!(lab.unit("good", "start").await, ok());
     lab.systemd.asked();
     assert_eq!((lab.unit("good.timer", "stop").await, &*lab.permitted()), (ok(), "good.service"));
-    assert_eq!(lab.systemd.asked(), "reload stop:good.timer");
+    assert_eq!(lab.systemd.jobs(), "stop:good.timer");
 }
 
 #[tokio::test]
@@ -280,5 +280,5 @@ async fn a_resource_that_its_trigger_has_revived_is_stopped_with_that() {
     }
     lab.set_state("good.service", "active").await;
     assert_eq!((lab.unit("good.timer", "stop").await, &*lab.permitted()), (ok(), ""));
-    assert!(lab.systemd.asked().ends_with("stop:good.timer stop:good.service"));
+    assert!(lab.systemd.jobs().ends_with("stop:good.timer stop:good.service"));
 }

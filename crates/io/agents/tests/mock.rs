@@ -205,6 +205,11 @@ impl Systemd {
     pub fn asked(&self) -> String {
         std::mem::take(&mut *self.log.lock().unwrap()).join(" ")
     }
+
+    /// Like [`Systemd::asked`], without the reloads. A deferred one can come between any two requests.
+    pub fn jobs(&self) -> String {
+        Vec::from_iter(self.asked().split(' ').filter(|request| *request != "reload")).join(" ")
+    }
 }
 
 fn address(folder: &Path) -> String {
