@@ -8,6 +8,9 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+/// The usual result of [`Test::load`].
+pub const CLUSTER_LOAD: usize = 30;
+
 /// A build and its tests.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Suite {
@@ -113,6 +116,14 @@ impl Test {
     /// Whether it spends most of its time waiting for other processes.
     pub fn mostly_waits(&self) -> bool {
         self.group() == "systole"
+    }
+
+    /// The percentage of a processor that it takes if it mostly waits. A database's servers, agents and clients add to its cluster's.
+    pub fn load(&self) -> usize {
+        match self {
+            Test::Function { name, .. } if name.starts_with("postgresql::") => 50,
+            _ => CLUSTER_LOAD,
+        }
     }
 
     pub fn command(&self) -> Command {

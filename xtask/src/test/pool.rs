@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs tests in parallel, and prints their progress.
 
-use super::catalog::Test;
+use super::catalog::{CLUSTER_LOAD, Test};
 use super::report::{Outcome, Report};
 use anyhow::{Context, Result};
 use std::collections::{BTreeMap, VecDeque};
@@ -17,8 +17,9 @@ const SILENCE: Duration = Duration::from_secs(30);
 /// A test that takes this long gets a line of its own.
 const SLOW: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(4);
-/// The number of waiting tests that run at once, beside one other test per processor. More clusters would starve each other.
-const WAITING_AT_ONCE: usize = 5;
+/// The [`Test::load`] of the waiting tests that run at once, beside one other test per processor. More clusters would starve each other:
+/// their monitors and polls cost the same however slowly they get on.
+const WAITING_LOAD: usize = 150;
 /// The modules whose tests wait longest. They start first, so that the processors are busy with others meanwhile.
 const LONGEST: [&str; 3] = [" admin::operations::", " watching::", " sbd"];
 
@@ -108,9 +109,9 @@ pub fn run(tests: &[Test]) -> Report {
     let mut lanes = [(waiting, Vec::new()), (working, Vec::new())];
     while lanes.iter().any(|(queue, running)| !queue.is_empty() || !running.is_empty()) {
         let [(waiting, clusters), (working, others)] = &mut lanes;
-        advance(waiting, WAITING_AT_ONCE, clusters, &mut progress);
+        advance(waiting, WAITING_LOAD, clusters, &mut progress);
         // Some of the others wait too, so they take the places that become free.
-        advance(working, processors + WAITING_AT_ONCE - clusters.len(), others, &mut progress);
+        advance(working, processors * CLUSTER_LOAD + WAITING_LOAD - load_of(clusters), others, &mut progress);
         if progress.last_line.elapsed() >= SILENCE {
             let running = lanes.iter().flat_map(|(_, running)| running);
             let names: Vec<String> = running.map(|running| running.test.to_string()).collect();
@@ -121,10 +122,14 @@ pub fn run(tests: &[Test]) -> Report {
     progress.report
 }
 
-/// Records the tests that have ended, and starts others until `width` are running.
+fn load_of(running: &[Running<'_>]) -> usize {
+    running.iter().map(|running| running.test.load()).sum()
+}
+
+/// Records the tests that have ended, and starts others while they fit into `load`.
 fn advance<'a>(
     queue: &mut VecDeque<&'a Test>,
-    width: usize,
+    load: usize,
     running: &mut Vec<Running<'a>>,
     progress: &mut Progress,
 ) {
@@ -134,9 +139,7 @@ fn advance<'a>(
         progress.record(process.test, outcome.unwrap_or_else(failed), process.began.elapsed());
         false
     });
-    while running.len() < width
-        && let Some(test) = queue.pop_front()
-    {
+    while let Some(test) = queue.pop_front_if(|test| load_of(running) + test.load() <= load) {
         match Running::start(test) {
             Ok(process) => running.push(process),
             Err(error) => progress.record(test, failed(error), Duration::ZERO),

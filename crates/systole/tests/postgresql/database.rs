@@ -16,7 +16,7 @@ pub const NODES: [&str; 3] = ["n1", "n2", "n3"];
 /// In a cluster of [`NODES`], since the local engine gives no quorum to one of two.
 pub const PAIR: [&str; 2] = ["n1", "n2"];
 pub const REPLICA: &str = "n4";
-const TIMEOUT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(180);
 
 pub struct Database {
     pub town: Town,
