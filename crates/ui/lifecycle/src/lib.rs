@@ -12,6 +12,7 @@ mod decide;
 mod fleet;
 mod folder;
 pub mod logs;
+mod waiting;
 mod wire;
 
 pub use agent::{AGENT, agent};

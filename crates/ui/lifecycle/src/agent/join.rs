@@ -5,14 +5,14 @@
 use super::{Fault, facts, orders, ring, units};
 use crate::decide::request::Join;
 use crate::decide::view::Purpose;
+use crate::waiting::{self, POLL_INTERVAL};
 use model::{JOIN_IN_STANDBY_FILE, NodeName};
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Covers the time in which a ring forms, with the longest `token` that `create` writes.
 const RING_PATIENCE: Duration = Duration::from_secs(70);
 const JOIN_PATIENCE: Duration = Duration::from_secs(300);
-const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Goes forward if it can, since the others may need this node's vote by now.
 pub fn finish_alone(join: &Join) -> Result<(), Fault> {
@@ -38,12 +38,5 @@ fn start_held(node: &NodeName, at_boot: bool) -> Result<(), Fault> {
 }
 
 fn is_met_within(patience: Duration, condition: impl Fn() -> bool) -> bool {
-    let end = Instant::now() + patience;
-    while !condition() {
-        if Instant::now() > end {
-            return false;
-        }
-        std::thread::sleep(POLL_INTERVAL);
-    }
-    true
+    waiting::until(patience, POLL_INTERVAL, condition, |is_met| *is_met)
 }

@@ -6,9 +6,10 @@ use super::{AGENT, Fault, facts};
 use crate::decide::plan::Step;
 use crate::decide::prove::UNIT;
 use crate::decide::view::{Node, Presence, Purpose, STANDBY_MARK};
+use crate::waiting;
 use model::{ExitCode, NodeName};
 use operations::{Equipment, Operation};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// A drain is refused while a database's replica catches up with the test before.
 const DRAIN_PATIENCE: Duration = Duration::from_secs(120);
@@ -39,18 +40,13 @@ pub fn hold(node: &NodeName, purpose: Purpose) -> Result<(), Fault> {
     if before.presence != Presence::Online {
         return attribute(node, "standby", Some("on"));
     }
-    let end = Instant::now() + DRAIN_PATIENCE;
-    loop {
-        match perform(Operation::Drain { node: node.to_string(), force: false }) {
-            Err(fault) if fault.code == ExitCode::UNSATISFIED.value() && Instant::now() < end => {
-                std::thread::sleep(DRAIN_PAUSE)
-            }
-            // The mark would claim a standby that the user sets later.
-            Err(fault) if !state(node)?.is_standby => {
-                return attribute(node, STANDBY_MARK, None).and(Err(fault));
-            }
-            result => return result,
-        }
+    let drain = || perform(Operation::Drain { node: node.to_string(), force: false });
+    let is_refused = |fault: &Fault| fault.code == ExitCode::UNSATISFIED.value();
+    match waiting::until(DRAIN_PATIENCE, DRAIN_PAUSE, drain, |result| !result.as_ref().is_err_and(is_refused))
+    {
+        // The mark would claim a standby that the user sets later.
+        Err(fault) if !state(node)?.is_standby => attribute(node, STANDBY_MARK, None).and(Err(fault)),
+        result => result,
     }
 }
 

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Carries out a step.
 
-use super::{Fleet, POLL_INTERVAL};
+use super::Fleet;
 use crate::agent::files::{self, REMOTE_KEY};
 use crate::decide::facts::Live;
 use crate::decide::plan::{Action, Goal, Step};
 use crate::decide::request::{File, Request};
+use crate::waiting::{self, POLL_INTERVAL};
 use corosync_conf::KEY_FILE;
 use diagnostics::Failure;
 use model::{ExitCode, NodeName};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The size of both keys that pcs makes.
 const KEY_BYTES: usize = 256;
@@ -73,23 +74,16 @@ impl Fleet {
     }
 
     fn wait(&mut self, node: &NodeName, goal: &Goal, timeout: Duration) -> Result<(), Failure> {
-        let end = Instant::now() + timeout;
-        loop {
-            let live: Live = self.ask(node, &Request::Live)?;
-            if goal.is_reached(&live) {
-                return Ok(());
-            }
-            if Instant::now() > end {
-                let after = if timeout.is_zero() {
-                    String::new()
-                } else {
-                    format!("after {} s, ", timeout.as_secs())
-                };
-                let text = format!("on {node}, {after}{}", goal.failure(&live));
-                return Err(Failure::new(goal.exit_code(), text));
-            }
-            std::thread::sleep(POLL_INTERVAL);
+        let look = || self.ask::<Live>(node, &Request::Live);
+        let is_final =
+            |live: &Result<Live, Failure>| live.as_ref().map_or(true, |live| goal.is_reached(live));
+        let live = waiting::until(timeout, POLL_INTERVAL, look, is_final)?;
+        if goal.is_reached(&live) {
+            return Ok(());
         }
+        let after =
+            if timeout.is_zero() { String::new() } else { format!("after {} s, ", timeout.as_secs()) };
+        Err(Failure::new(goal.exit_code(), format_args!("on {node}, {after}{}", goal.failure(&live))))
     }
 
     fn save(&mut self, node: &NodeName, folder: &str) -> Result<(), Failure> {

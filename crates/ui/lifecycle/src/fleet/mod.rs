@@ -8,12 +8,13 @@ mod survey;
 
 use crate::decide::request::{File, Request};
 use crate::decide::spec::{is_same_host, node_name};
+use crate::waiting::{self, POLL_INTERVAL};
 use diagnostics::Failure;
 use model::{ExitCode, NodeName};
 use serde::de::DeserializeOwned;
 use session::Session;
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
 /// The longest request is a stop, for which the unit `pacemaker` allows 30 minutes.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(35 * 60);
@@ -21,7 +22,6 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(35 * 60);
 const QUERY_TIMEOUT: Duration = Duration::from_secs(180);
 /// The time for the last request of an interrupted run, or for the tests that another node carries out.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(15 * 60);
-const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 #[derive(Default)]
 pub struct Fleet {
@@ -132,18 +132,18 @@ fn open(node: &NodeName, is_own: bool) -> Result<Session, String> {
 }
 
 fn lock(mut session: Session, node: &NodeName) -> Result<Session, String> {
-    let (end, mut has_told) = (Instant::now() + LOCK_TIMEOUT, false);
-    loop {
-        session.send(&Request::Lock)?;
-        if session.receive(QUERY_TIMEOUT)?.map_err(|fault| fault.text)? {
-            return Ok(session);
-        }
-        if Instant::now() > end {
-            return Err("another run of this command is still at work there".to_owned());
-        }
-        if !std::mem::replace(&mut has_told, true) {
+    let mut attempts = 0;
+    let try_lock = || -> Result<bool, String> {
+        attempts += 1;
+        if attempts == 2 {
             eprintln!("Waiting for another run of this command on {node} ...");
         }
-        std::thread::sleep(POLL_INTERVAL);
+        session.send(&Request::Lock)?;
+        session.receive(QUERY_TIMEOUT)?.map_err(|fault| fault.text)
+    };
+    if waiting::until(LOCK_TIMEOUT, POLL_INTERVAL, try_lock, |locked| *locked != Ok(false))? {
+        Ok(session)
+    } else {
+        Err("another run of this command is still at work there".to_owned())
     }
 }
