@@ -119,7 +119,23 @@ pub fn plan_masking(
     now: WallTime,
     execute: &mut Execute<'_>,
 ) -> Plan {
-    let mut plan = Plan { differences: differences(old, new, secrets), ..Plan::default() };
+    compare(old, new, differences(old, new, secrets), now, execute).0
+}
+
+/// Like [`plan`], for a caller that knows the cause: tracing an effect to a difference takes a run of the scheduler for each.
+/// Also returns the state that the change leads to.
+pub fn effects(old: &Element, new: &Element, now: WallTime, execute: &mut Execute<'_>) -> (Plan, Cluster) {
+    compare(old, new, Vec::new(), now, execute)
+}
+
+fn compare(
+    old: &Element,
+    new: &Element,
+    differences: Vec<Difference>,
+    now: WallTime,
+    execute: &mut Execute<'_>,
+) -> (Plan, Cluster) {
+    let mut plan = Plan { differences, ..Plan::default() };
     let (cluster, schedule) = scheduled(new, now);
     plan.blockers = blockers(&cluster);
     let first = action_keys(View { cluster: &cluster, schedule: &schedule });
@@ -154,7 +170,7 @@ pub fn plan_masking(
     plan.unguarded =
         sites::unguarded(&after).difference(&sites::unguarded(&otherwise)).map(ToString::to_string).collect();
     plan.avoided = baseline::avoided(&plan.outcomes, without.outcomes);
-    plan
+    (plan, after)
 }
 
 /// Returns the nodes whose `node-pending-timeout` a change sets going. No simulated transition waits that long.

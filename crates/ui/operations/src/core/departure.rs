@@ -150,7 +150,7 @@ mod tests {
             state(1, n1),
             state(2, n2)
         );
-        Snapshot::settled(xml::parse(&text).unwrap(), WallTime::from_secs(1000))
+        Snapshot::settled(&xml::parse(&text).unwrap(), WallTime::from_secs(1000))
     }
 
     #[test]
@@ -175,7 +175,7 @@ mod tests {
                  transition-key='1:{transition}:7:x' last-rc-change='{at}'/></lrm_resource></lrm_resources></lrm>\
                  </node_state></status></cib>"
             );
-            Snapshot::settled(xml::parse(&text).unwrap(), WallTime::from_secs(1000))
+            Snapshot::settled(&xml::parse(&text).unwrap(), WallTime::from_secs(1000))
         };
         let has_left = |now| departure(&probed(1, 30, 900), &now, "n1") == Departure::Left;
         assert!(has_left(probed(2, 9, 990)) && has_left(probed(2, 30, 990)));

@@ -230,7 +230,7 @@ pub(crate) fn run(
     let hosts = arrived.hosts(&root, is_promoted);
     let holds = runner.holds().clone();
     let finally = |it: &Snapshot| {
-        Snapshot::settled(holds.removed_from(&it.cluster.cib), it.cluster.now).hosts(&root, is_promoted)
+        Snapshot::settled(&holds.removed_from(&it.cluster.cib), it.cluster.now).hosts(&root, is_promoted)
     };
     let last =
         wait::linger(runner, &moved.roots(), |snapshot| force && !is_promoted || finally(snapshot) == hosts)?;

@@ -92,25 +92,34 @@ impl Snapshot {
     }
 
     /// Simulates transitions from `cib` until no action is due.
-    pub fn settled(mut cib: Element, now: WallTime) -> Snapshot {
-        let mut cluster = scheduler::unpack(&cib, now).0;
+    pub fn settled(cib: &Element, now: WallTime) -> Snapshot {
+        Snapshot::settled_from(scheduler::unpack(cib, now).0)
+    }
+
+    pub fn settled_from(mut cluster: Cluster) -> Snapshot {
+        let now = cluster.now;
         for _ in 0..TRANSITIONS_MAX {
             let schedule = scheduler::plan(&cluster, &scheduler::Options::default());
             if !schedule.actions.iter().any(is_due) {
                 break;
             }
-            let Some(next) = status::dry_run::executed(&cluster, schedule.graph, cib.clone(), now) else {
+            let Some(next) = status::dry_run::executed(&cluster, schedule.graph, cluster.cib.clone(), now)
+            else {
                 break;
             };
-            cib = next;
-            cluster = scheduler::unpack(&cib, now).0;
+            cluster = scheduler::unpack(&next, now).0;
         }
-        Snapshot::new(cib, cluster)
+        Snapshot::new(cluster.cib.clone(), cluster)
     }
 
     /// Returns the places that the actions already due lead to, such as those of another operation.
     pub fn baseline(&self) -> &Places {
-        self.baseline.get_or_init(|| Snapshot::settled(self.cluster.cib.clone(), self.cluster.now).active())
+        self.baseline.get_or_init(|| {
+            if !self.is_partial && self.work().is_idle() {
+                return self.active();
+            }
+            Snapshot::settled_from(self.cluster.clone()).active()
+        })
     }
 
     /// Returns the same state with an edited configuration, on which the cluster has not acted yet.

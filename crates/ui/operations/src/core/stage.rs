@@ -35,29 +35,35 @@ pub(crate) struct Stage {
     now: WallTime,
 }
 
-/// Two CIBs, with the simulations of the step from one to the other, which take seconds in a large cluster.
+/// Two CIBs, with the simulation of the step from one to the other, which takes seconds in a large cluster.
 struct Change {
     old: Element,
     new: Element,
-    settled: OnceCell<Rc<Snapshot>>,
-    plan: OnceCell<Plan>,
+    simulation: OnceCell<(Plan, Rc<Snapshot>)>,
 }
 
 impl Change {
     fn new(old: &Element, new: Element) -> Change {
-        Change { old: old.clone(), new, settled: OnceCell::new(), plan: OnceCell::new() }
+        Change { old: old.clone(), new, simulation: OnceCell::new() }
+    }
+
+    fn simulation(&self, now: WallTime) -> &(Plan, Rc<Snapshot>) {
+        self.simulation.get_or_init(|| {
+            let (plan, after) =
+                advice::plan::effects(&self.old, &self.new, now, &mut |cluster, graph, cib| {
+                    status::dry_run::executed(cluster, graph, cib, now)
+                });
+            // A plan ends before the transitions that only probe or monitor.
+            (plan, Rc::new(Snapshot::settled_from(after)))
+        })
     }
 
     fn settled(&self, now: WallTime) -> Rc<Snapshot> {
-        self.settled.get_or_init(|| Rc::new(Snapshot::settled(self.new.clone(), now))).clone()
+        self.simulation(now).1.clone()
     }
 
     fn plan(&self, now: WallTime) -> &Plan {
-        self.plan.get_or_init(|| {
-            advice::plan::plan(&self.old, &self.new, now, &mut |cluster, graph, cib| {
-                status::dry_run::executed(cluster, graph, cib, now)
-            })
-        })
+        &self.simulation(now).0
     }
 }
 
@@ -68,7 +74,7 @@ fn with_holds(cib: &Element, holds: &[Hold], now: WallTime) -> Element {
 
 /// Returns the state that other holds lead to from the simulated `cib`.
 pub(crate) fn settled_with(cib: &Element, holds: &[Hold], now: WallTime) -> Snapshot {
-    Snapshot::settled(with_holds(cib, holds, now), now)
+    Snapshot::settled(&with_holds(cib, holds, now), now)
 }
 
 impl Stage {
@@ -154,11 +160,13 @@ impl Stage {
     /// Returns the plan, with the operation instead of its holds as the cause, and the state at its end.
     pub fn plan(&self, snapshot: &Snapshot) -> (Plan, Rc<Snapshot>) {
         let mut plan = self.change.plan(self.now).clone();
-        plan.differences.clear();
+        for fenced in plan.fenced.iter_mut().filter(|it| !it.in_baseline) {
+            fenced.causes = vec![self.cause.clone()];
+        }
         let mut state = self.settled();
         let rescored = replicas::rescored(snapshot, &state);
         if !rescored.ptr_eq(&state.cluster.cib) {
-            state = Rc::new(Snapshot::settled(rescored, self.now));
+            state = Rc::new(Snapshot::settled(&rescored, self.now));
         }
         for holds in self.later.iter().filter(|_| !flaw::has(Flaw::PlanEndsWithHolds)) {
             let change = Change::new(&state.raw, with_holds(&state.raw, holds, self.now));

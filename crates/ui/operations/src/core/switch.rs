@@ -7,6 +7,7 @@ use super::stage::Stage;
 use super::{listed, marks, refusal, settle, wait};
 use advice::health::{self, is_disabled};
 use diagnostics::Failure;
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use xml::Element;
 
@@ -61,7 +62,8 @@ impl Switch {
             Direction::Start => snapshot.running(),
             Direction::Stop => snapshot.active(),
         };
-        let (health, stopping) = (health::health(&snapshot.cluster, &[]), snapshot.stopping());
+        let (health, stopping) =
+            (LazyCell::new(|| health::health(&snapshot.cluster, &[])), snapshot.stopping());
         let is_unmet = |subject: &&Selection| {
             let is_active = places.iter().any(|place| subject.primitives.contains(&place.primitive));
             match self.direction {

@@ -93,7 +93,7 @@ impl Environment for Site {
     fn sleep(&mut self, duration: Duration) {
         self.elapsed += duration.max(Duration::from_secs(1));
         (self.agent)(self);
-        let settled = Snapshot::settled(self.cib.clone(), self.now().wall);
+        let settled = Snapshot::settled(&self.cib, self.now().wall);
         let state =
             [true, false].map(|role| String::from_iter(settled.hosts("c", role))).join("/").replace('n', "");
         if !self.is(&state) {
@@ -227,7 +227,7 @@ fn a_restart_leaves_an_address_with_the_instance_that_is_promoted_first() {
         score(&mut site, value);
         site.sleep(Duration::ZERO);
     }
-    let address = |site: &Site| Snapshot::settled(site.cib.clone(), EPOCH).hosts("vip", false);
+    let address = |site: &Site| Snapshot::settled(&site.cib, EPOCH).hosts("vip", false);
     assert_eq!(Vec::from_iter(address(&site)), ["n3"]);
 
     // The agent bootstraps on n2, and then lets the others join.

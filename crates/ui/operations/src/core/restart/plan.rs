@@ -76,7 +76,7 @@ pub(crate) fn prepare(snapshot: &Snapshot, request: &Restart) -> Result<Prepared
     }
     let mut moved = stage.expectation(snapshot, &held);
     moved.absent = (&snapshot.active() - &held.active()).into_iter().filter(|it| it.root == root).collect();
-    let handed_over = Snapshot::settled(replicas::rescored(snapshot, &held), snapshot.cluster.now);
+    let handed_over = Snapshot::settled(&replicas::rescored(snapshot, &held), snapshot.cluster.now);
     let mut rest = prepare_direct(&handed_over, request, &handover.holds)?;
     rest.started
         .anywhere
@@ -131,7 +131,7 @@ fn prepare_direct(snapshot: &Snapshot, request: &Restart, kept: &[Hold]) -> Resu
     // A member's own `target-role` can override that of a holder.
     let disabled = (!request.role_holders.is_empty())
         .then(|| marks::disabled(&cluster.cib, &request.role_holders))
-        .filter(|cib| subject.is_disjoint(&Snapshot::settled(cib.clone(), cluster.now).active()));
+        .filter(|cib| subject.is_disjoint(&Snapshot::settled(cib, cluster.now).active()));
     let means = if disabled.is_some() {
         Means::Role
     } else if root.variant == Variant::Clone && (is_in_group || is_instance) && !is_demotion {
