@@ -7,6 +7,8 @@ use std::fmt;
 
 /// The part of a simulated record's URL before its number.
 pub(crate) const WITNESS_FOLDER: &str = "witness";
+/// The time for which `disarm` suspends fencing.
+const DISARMED_S: u32 = 300;
 
 /// A command that changes the running cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,8 +22,14 @@ pub enum Task {
     ConfirmOff(String),
     /// Adds, replaces or removes the witness.
     Witness(Option<Intent>),
-    /// Tests a node's fence device for real.
+    /// Lets a lone node go on without the witness.
+    Override,
+    /// Tests a node's fence device for real, or its watchdog if it has none.
     Prove(String),
+    /// Suspends or resumes fencing.
+    Disarm(bool),
+    /// The wait that follows a change of a resource's configuration.
+    Settle(String),
     /// A resource, on one node or wherever it runs.
     Restart(String, Option<String>),
     RollingRestart(String),
@@ -48,6 +56,10 @@ impl Task {
             ["witness", "add"] => Task::Witness(Some(Intent::Add)),
             ["witness", "replace"] => Task::Witness(Some(Intent::Replace)),
             ["witness", "remove"] => Task::Witness(None),
+            ["witness", "override"] => Task::Override,
+            ["disarm"] => Task::Disarm(true),
+            ["arm"] => Task::Disarm(false),
+            ["settle", resource] => Task::Settle(own(resource)),
             ["prove", node] => Task::Prove(own(node)),
             ["roll", resource] => Task::RollingRestart(own(resource)),
             ["move", resource, node @ ..] if node.len() < 2 => {
@@ -74,6 +86,10 @@ impl Task {
             Task::Witness(Some(intent)) => {
                 Operation::Witness(Change::Adopt { intent, folder: WITNESS_FOLDER.to_owned() })
             }
+            Task::Override => Operation::Witness(Change::Override),
+            Task::Disarm(true) => Operation::Disarm { duration_s: DISARMED_S },
+            Task::Disarm(false) => Operation::Arm,
+            Task::Settle(resource) => Operation::Settle { resources: vec![resource] },
             Task::Prove(node) => Operation::Prove { node: node.into(), by_watchdog: false },
             Task::Restart(resource, node) => {
                 Operation::Restart(Restart { resource, node, ..Restart::default() })
@@ -102,6 +118,10 @@ impl fmt::Display for Task {
             Task::Witness(Some(Intent::Add)) => write!(f, "witness add"),
             Task::Witness(Some(Intent::Replace)) => write!(f, "witness replace"),
             Task::Witness(None) => write!(f, "witness remove"),
+            Task::Override => write!(f, "witness override"),
+            Task::Disarm(true) => write!(f, "disarm"),
+            Task::Disarm(false) => write!(f, "arm"),
+            Task::Settle(resource) => write!(f, "settle {resource}"),
             Task::Prove(node) => write!(f, "prove {node}"),
             Task::Restart(resource, None) => write!(f, "restart {resource}"),
             Task::Restart(resource, Some(node)) => write!(f, "restart {resource} {node}"),

@@ -22,6 +22,7 @@ use messages::core::{Input, Service};
 use messages::fencer::SbdState;
 use messages::pacemakerd::{PingResponse, Request, SUBSYSTEM};
 use model::CompatLevel;
+use model::sbd::WatchdogTest;
 use std::time::Duration;
 use xml::Element;
 
@@ -40,6 +41,8 @@ pub(super) enum SbdInput {
     Loop,
     /// A beacon is due, or the watchdog.
     Wake,
+    /// The next report on the watchdog's test is due. They end with the reset, since a simulated watchdog always fires.
+    TestTick,
     Lease(::sbd::core::lease::Input),
     /// A servant's report that is late.
     Report(Event),
@@ -69,6 +72,8 @@ pub(super) struct Sbd {
     is_start_queued: bool,
     /// The late reports that have arrived while the machine stands still.
     unread: Vec<Event>,
+    /// The last report on a test of the watchdog.
+    test: Option<WatchdogTest>,
     cluster: Option<ClusterServant>,
     pacemaker: Option<PacemakerProcess>,
 }
@@ -117,6 +122,7 @@ impl World {
             has_had_quorum: false,
             is_start_queued: false,
             unread: Vec::new(),
+            test: None,
             cluster: None,
             pacemaker: None,
         };
@@ -170,6 +176,15 @@ impl World {
         self.node(node).is_some_and(|node| self.sbds.contains_key(&node.id))
     }
 
+    pub(crate) fn watchdog_test(&self, node: &str) -> Option<WatchdogTest> {
+        self.sbds.get(&self.node(node)?.id)?.test
+    }
+
+    pub(crate) fn is_sbd_disarmed(&self, node: &str) -> bool {
+        let sbd = self.node(node).and_then(|node| self.sbds.get(&node.id));
+        sbd.is_some_and(|sbd| matches!(sbd.inquisitor.published_state(), SbdState::Disarmed))
+    }
+
     pub(super) fn stands_still(&self, node: u32) -> bool {
         self.frozen.contains_key(&node) && !self.starved.contains(&node)
             || self.sbds.get(&node).is_some_and(|sbd| sbd.is_hung)
@@ -196,6 +211,9 @@ impl World {
         if matches!(input, SbdInput::Loop) {
             self.schedule(LOOP, Delivery::Sbd { node, life, input: SbdInput::Loop });
         }
+        if matches!(input, SbdInput::TestTick) {
+            self.schedule(WatchdogTest::INTERVAL, Delivery::Sbd { node, life, input: SbdInput::TestTick });
+        }
         if matches!(input, SbdInput::Loop | SbdInput::Wake | SbdInput::Lease(_)) {
             let lease_input = if let SbdInput::Lease(input) = &input { Some(input.clone()) } else { None };
             self.tend_lease(node, lease_input);
@@ -209,7 +227,7 @@ impl World {
         match input {
             _ if stands_still => {}
             SbdInput::Lease(_) | SbdInput::Report(_) => {}
-            SbdInput::Wake => self.inquire(node, Event::Tick),
+            SbdInput::Wake | SbdInput::TestTick => self.inquire(node, Event::Tick),
             SbdInput::Members(members) => self.count_members(node, members),
             SbdInput::Loop => {
                 self.inquire(node, Event::Tick);
@@ -246,8 +264,13 @@ impl World {
                 Action::Feed => sbd.fires_at = sbd.fires_at.map(|_| self.clock + sbd.watchdog),
                 Action::Arm => sbd.fires_at = Some(self.clock + sbd.watchdog),
                 Action::Send(outgoing) => self.send_beacon(node, outgoing),
-                // No simulated administrator tests a watchdog, and a reset loses what is not synced in any case.
-                Action::ReportTest(_) | Action::Flush => {}
+                Action::ReportTest(test) => {
+                    if sbd.test.replace(test).is_none() {
+                        self.deliver_to_sbd(node, SbdInput::TestTick);
+                    }
+                }
+                // A reset loses what is not synced in any case.
+                Action::Flush => {}
                 Action::Start { servant, is_first, was_formed } => match sbd.subjects.get(servant) {
                     Some(Subject::Disk(_)) => {
                         sbd.watches_disk = true;
@@ -548,6 +571,9 @@ impl World {
             }
             if findings.is_unknown_node {
                 self.relay(node, &Subject::Pacemaker, Event::UnknownNode);
+            }
+            if findings.begins_test {
+                self.relay(node, &Subject::Pacemaker, Event::TestWatchdog);
             }
             if findings.is_remote_node {
                 self.relay(node, &Subject::Pacemaker, Event::RemoteNode);

@@ -93,6 +93,7 @@ fn an_interrupted_command_is_finished_by_a_second_run() {
         once("300 fail RESOURCE", "cleanup", "cleanup"),
         once("", "maintenance on", "maintenance off"),
         once("300 operate n1 maintenance on", "maintenance off", "maintenance off"),
+        repeated("399 fail RESOURCE", "settle RESOURCE", "cleanup"),
     ];
     interrupt("nodes 3", &cases, [&[0.01], &[0.001, 0.01, 0.05, 1.0, 4.0]]);
 }
@@ -122,4 +123,36 @@ fn an_interrupted_change_of_the_witness_is_finished_by_a_second_run() {
 fn an_interrupted_fencing_test_can_be_repeated() {
     let cases = [repeated("300 operate n1 drain n3", "prove n3", "undrain n3")];
     interrupt("nodes 3", &cases, [&[1.0], &[0.01, 0.06, 0.3, 1.0, 3.0, 6.0, 9.0]]);
+}
+
+#[test]
+fn an_interrupted_test_of_a_watchdog_can_be_repeated() {
+    let cases = [repeated("300 operate n1 drain n3", "prove n3", "undrain n3")];
+    interrupt("nodes 3\ntopology watchdog", &cases, [&[3.0], &[0.01, 0.06, 0.5, 3.0, 16.0, 18.0]]);
+}
+
+#[test]
+fn an_interrupted_disarming_or_arming_is_finished_by_a_second_run() {
+    let cases = [repeated("", "disarm", "arm"), once("300 operate n1 disarm", "arm", "arm")];
+    interrupt("nodes 3\ntopology watchdog", &cases, [&[0.5], &[0.001, 0.01, 0.5, 1.5, 3.0]]);
+}
+
+/// The other nodes stay off, so these run on n1 both times.
+#[test]
+fn an_interrupted_confirmation_or_override_is_finished_by_a_second_run() {
+    let cases = [
+        ("nodes 3\n299 stuck-switch n2 1000", "confirm-off n2"),
+        ("nodes 2\ntopology witness\n300 witness away n1 n2", "witness override"),
+    ];
+    let instants: &[f64] = if crate::IS_SAMPLE { &[0.005] } else { &[0.001, 0.003, 0.005, 0.007, 0.01, 0.1] };
+    for (after, (cluster, command)) in instants.iter().flat_map(|after| cases.map(|case| (after, case))) {
+        let text = format!(
+            "# x\n{cluster}\n300 crash n2\n400 operate n1 {command}\n{:.3} kill-worker\n900 operate n1 {command}",
+            400.0 + after
+        );
+        let outcome = watch(&text.parse().unwrap());
+        assert_eq!(outcome.violations, [], "{text}");
+        let last = outcome.record.iter().rfind(|line| line.contains(&format!("'{command}' ended: ")));
+        assert!(last.is_some_and(|line| line.ends_with("ended: Done")), "{text}\n{last:?}");
+    }
 }

@@ -138,8 +138,7 @@ impl FencerAccess for Worker<'_, '_> {
             .0)
     }
 
-    /// The simulated SBD does not publish its reports.
-    fn watchdog_report(&mut self, _: &NodeName) -> Result<Option<WatchdogTest>, Failure> {
-        Err(unreachable("SBD"))
+    fn watchdog_report(&mut self, node: &NodeName) -> Result<Option<WatchdogTest>, Failure> {
+        Ok(self.run.world.watchdog_test(node).filter(|_| self.run.world.can_hear(self.desk, node)))
     }
 }

@@ -4,6 +4,7 @@
 use super::Run;
 use crate::machines::{Fact, What};
 use crate::task::Task;
+use model::witness::Condition;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -61,7 +62,7 @@ impl Promise {
         let short = |id: &String| is_short(id, most).then(|| format!("{id} lacks an instance or its role"));
         match &self.task {
             Task::Stop(id) => hosts(run, id)[0].first().map(|node| format!("{id} runs on {node}")),
-            Task::Start(id) => {
+            Task::Start(id) | Task::Settle(id) => {
                 let [running, promoted] = hosts(run, id);
                 let lacks_role = promoted.is_empty() && run.workload.wanted.get(id)?.promoted > 0;
                 ((running.is_empty() || lacks_role) && !has_just_failed(id))
@@ -78,6 +79,17 @@ impl Promise {
                     (pact, intent) => pact.is_some() != intent.is_some(),
                 };
                 nodes.find(is_amiss).map(|node| format!("{node} has another pact"))
+            }
+            Task::Override => {
+                let holds = |node: &String| {
+                    run.world.witness_report(node).is_some_and(|it| it.condition == Condition::Holding)
+                };
+                (!run.names.iter().any(holds)).then(|| "no node goes on alone".to_owned())
+            }
+            Task::Disarm(is_on) => {
+                let nodes = run.names.iter().filter(|node| run.world.runs_sbd(node));
+                let mut amiss = nodes.filter(|node| run.world.is_sbd_disarmed(node) != *is_on);
+                amiss.next().map(|node| format!("the SBD of {node} has not followed"))
             }
             Task::Prove(node) => {
                 let was_off = facts().any(|it| it.node == *node && it.what == What::Dead);

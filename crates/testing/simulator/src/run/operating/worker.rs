@@ -200,7 +200,11 @@ impl Environment for Worker<'_, '_> {
     fn read(&mut self) -> Result<Reading, Failure> {
         let reply = self.call(&Command::new("cib_query", 1, option::SYNC | option::SCOPE_LOCAL))?;
         let cib = reply.data.ok_or_else(|| Failure::bare(reply.rc.exit_code()))?;
-        let cib = if matches!(self.task, Task::Witness(_)) { self.with_witness_reports(cib) } else { cib };
+        let cib = if matches!(self.task, Task::Witness(_) | Task::Override) {
+            self.with_witness_reports(cib)
+        } else {
+            cib
+        };
         Ok(Reading { cib, is_partial: false })
     }
 
@@ -211,7 +215,7 @@ impl Environment for Worker<'_, '_> {
             patch.insert(0, operations::patch_versions(cib::Version::of(old)));
         }
         self.run.world.physics.trace(self.run.world.now().instant, checker::Event::Change);
-        if *self.task == Task::Maintain(true) && !self.is_dead() {
+        if matches!(self.task, Task::Maintain(true) | Task::Disarm(true)) && !self.is_dead() {
             self.run.begin_maintenance();
         }
         match self.call(&Command::new(cib::Operation::ApplyPatch.as_str(), 1, option::SYNC).data(patch))?.rc {
@@ -226,6 +230,9 @@ impl Environment for Worker<'_, '_> {
     }
 
     fn change_attributes(&mut self, body: Body) -> Result<(), Failure> {
+        if let Task::Prove(node) = self.task {
+            self.run.causes.add(self.run.clock(), &Fault::HangSbd(node.clone()));
+        }
         self.tell(Service::Attrd, attrd::Message::new("operator", body).to_xml("operator"))
     }
 
@@ -240,6 +247,9 @@ impl Environment for Worker<'_, '_> {
 
     fn confirm_off(&mut self, node: &str) -> Result<(), Failure> {
         if !self.is_dead() {
+            if !self.run.world.physics.has_power(node) {
+                self.run.world.physics.confirm(node);
+            }
             self.run.apply(&Fault::Confirm(self.desk.to_owned(), node.to_owned()));
         }
         Ok(())
