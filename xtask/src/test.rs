@@ -14,6 +14,7 @@ use catalog::Suite;
 use clap::Args;
 use dev_support::target_dir;
 use std::fs;
+use std::num::NonZero;
 use std::path::PathBuf;
 
 #[derive(Args, Default)]
@@ -26,6 +27,9 @@ pub struct Options {
     /// Run only the tests that the last complete run has skipped
     #[arg(long, conflicts_with_all = ["long", "filter"])]
     skipped: bool,
+    /// Run only every Nth of the tests with real databases, each of which takes most of a minute of processor time
+    #[arg(long, value_name = "N")]
+    every_database: Option<NonZero<usize>>,
     /// Fail if a test is skipped
     #[arg(long)]
     no_skips: bool,
@@ -65,8 +69,15 @@ fn run_suites(suites: &[Suite], options: &Options) -> Result<()> {
         tests.retain(|test| names.lines().any(|name| name == test.to_string()));
         ensure!(tests.len() >= names.lines().count(), "the tests have changed; run all of them first");
     }
+    if let Some(step) = options.every_database {
+        let (all, mut numbers) = (tests.len(), 0..);
+        tests.retain(|test| {
+            !test.has_database() || numbers.next().is_some_and(|number: usize| number % step == 0)
+        });
+        println!("Leaving out {} tests with real databases", all - tests.len());
+    }
     let report = pool::run(&tests);
-    if options.filter.is_none() && !options.long && !options.skipped {
+    if options.filter.is_none() && options.every_database.is_none() && !options.long && !options.skipped {
         fs::write(&file, String::from_iter(report.skipped().map(|name| format!("{name}\n"))))
             .with_context(|| format!("cannot write {}", file.display()))?;
     }

@@ -13,7 +13,7 @@ use std::time::Instant;
 
 #[derive(Args)]
 pub struct Options {
-    /// Skip the tests
+    /// Skip rustdoc and the tests
     #[arg(long)]
     quick: bool,
     /// Fail if a test is skipped
@@ -46,13 +46,13 @@ pub fn run(options: &Options) -> Result<()> {
         "warnings",
     ]))?;
     check(builder_cargo("clippy").args(["--quiet", "--all-targets", "--locked", "--", "-D", "warnings"]))?;
-    step("docs");
-    check(
-        cargo()
-            .args(["doc", "--quiet", "--workspace", "--no-deps", "--document-private-items", "--locked"])
-            .env("RUSTDOCFLAGS", "-D warnings"),
-    )?;
     if !options.quick {
+        step("docs");
+        check(
+            cargo()
+                .args(["doc", "--quiet", "--workspace", "--no-deps", "--document-private-items", "--locked"])
+                .env("RUSTDOCFLAGS", "-D warnings"),
+        )?;
         step("tests");
         check(builder_cargo("test").args(["--quiet", "--locked"]))?;
         // Building it checks its links.

@@ -118,12 +118,14 @@ impl Test {
         self.group() == "systole"
     }
 
+    /// Whether it runs PostgreSQL under a cluster.
+    pub fn has_database(&self) -> bool {
+        self.to_string().starts_with("systole postgresql::")
+    }
+
     /// The percentage of a processor that it takes if it mostly waits. A database's servers, agents and clients add to its cluster's.
     pub fn load(&self) -> usize {
-        match self {
-            Test::Function { name, .. } if name.starts_with("postgresql::") => 50,
-            _ => CLUSTER_LOAD,
-        }
+        if self.has_database() { 50 } else { CLUSTER_LOAD }
     }
 
     pub fn command(&self) -> Command {
