@@ -36,6 +36,8 @@ impl Recovery {
         } else if evidence.is_unplanned
             || matches!(event, Event::Confirmed { .. })
             || !evidence.activity.is_stable()
+            // Nothing is recovered in maintenance, or while the cluster is disarmed (rule N1).
+            || evidence.activity.is_unmanaged
         {
             self.changed_at = at;
             self.actions.clear();

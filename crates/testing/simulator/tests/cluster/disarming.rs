@@ -41,6 +41,15 @@ fn pulling_all_cables_resets_and_stops_nothing() {
 }
 
 #[test]
+fn a_node_that_returns_while_disarmed_gets_its_services_at_the_end() {
+    let outcome = play(
+        "# x\nnodes 3\ntopology watchdog\n60 option fencing-disarmed 1+300\n61 crash n2\n100 start n2\n500 mend",
+    );
+    assert_eq!(disruptions(&outcome, 62..355), [""; 0]);
+    assert!(disruptions(&outcome, 355..400).iter().any(|it| it.starts_with("n2 Starting")));
+}
+
+#[test]
 fn a_time_that_runs_out_without_quorum_arms_nobody() {
     assert_eq!(disruptions(&play(&NO_LINK.replace("1+300", "1+60")), 60..500), [""; 0]);
 }
